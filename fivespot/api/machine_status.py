@@ -156,6 +156,10 @@ class ScheduledMachineStatus(ApiModel):
     """The server that the machine was on when that stop began. It stays blocked if the spec comes to name another."""
     taken_back_by: str | None = None
     """Name of the other ScheduledMachine whose reclaim or kill switch keeps this one down."""
+    server_in_use_by: str | None = None
+    """Name of the other machine that is on the server while this one is down. The server is not back until it goes."""
+    paused_by_cluster_api: Annotated[bool | None, Field(alias="pausedByClusterAPI")] = None
+    """True while its Cluster or Machine is paused. Condition Paused has the same reason for a hold."""
     stop_lease: str | None = None
     """The Lease, as NAMESPACE/NAME, with the administrator's stop, while that keeps the machine as it is."""
     refusal: RefusedRequest | None = None

@@ -1,22 +1,50 @@
-"""When a machine is up, drained and gone in the coming windows of its schedule, by the arithmetic of contract B11."""
+"""The coming lendings of a machine (contract C15). Pure.
+
+:func:`foresee` visits every instant at which a control, the schedule or a deadline changes, and asks the table of
+controls there, as the controller will. It assumes that nobody edits anything, so a control without an end lasts.
+It does not foresee how long providers take, the administrator's rate limits, or a wait for another name's Machine.
+"""
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Iterator, Sequence
-from dataclasses import dataclass, replace
-from datetime import datetime, timedelta
-from typing import NamedTuple
+from bisect import bisect_right
+from collections.abc import Sequence
+from dataclasses import dataclass
+from datetime import UTC, datetime
+from itertools import pairwise
+from typing import Final, NamedTuple
 
-from fivespot.contract.handback import Handback
-from fivespot.forecast.forecast import Forecast, Period
-from fivespot.lending.deadline import booking_terms
+from fivespot.forecast.forecast import Period
+from fivespot.forecast.situation import Situation
+from fivespot.lending.bookings import first_booking
+from fivespot.lending.control_inputs import Surroundings, ruling_at
+from fivespot.lending.controls import Ruling, Want
+from fivespot.lending.deadline import DeadlineCause, DeadlineTerms, booking_terms, planned_deadline
+from fivespot.runtime.objects import replace
+
+FOREVER: Final = datetime(9000, 1, 1, tzinfo=UTC)
+"""The end of a period that has none. Later years leave no room for arithmetic."""
+_KEPT_BY_OWNER: Final = (Want.RECLAIMED, Want.TAKEN_BACK, Want.BOOKED)
+
+
+class Window(NamedTuple):
+    """A time in which the schedule is active.
+
+    :param close: None if no close is known.
+    :param announced: the schedule's status will name the close ahead of time.
+    """
+
+    opens: datetime
+    close: datetime | None = None
+    announced: bool = True
 
 
 class Shutdown(NamedTuple):
-    """The way down for one close.
+    """The end of a lending.
 
-    :param unwanted: from then on no machine is created.
-    :param gone: when the machine is gone at the latest; None without a deadline.
+    :param unwanted: the grace period begins, and no Machine is created from then on.
+    :param drain: the Machine is deleted.
+    :param gone: nothing of the machine is left, at the latest; None unless a deadline ensures that.
     """
 
     unwanted: datetime
@@ -25,30 +53,12 @@ class Shutdown(NamedTuple):
 
 
 @dataclass(frozen=True, slots=True)
-class ShutdownTerms:
-    """The timeouts of a ScheduledMachine's spec, and the manager's shortest grace."""
-
-    grace: timedelta
-    drain: timedelta
-    shortest_grace: timedelta = timedelta(0)
-    handback: Handback | None = None
-
-    def shutdown(self, close: datetime, *, announced: bool = True, held: datetime | None = None) -> Shutdown:
-        """Return what follows from a close, which the schedule may have announced, and a hold until ``held``."""
-        handback, grace = self.handback, max(self.grace, self.shortest_grace)
-        if handback is None:
-            return Shutdown(close, max(close + grace, held or close), None)
-        unwanted = handback.unwanted_from(close, self.drain, self.shortest_grace) if announced else close
-        drain = max(handback.drain_start(close, grace, self.drain), unwanted + self.shortest_grace, held or unwanted)
-        return Shutdown(unwanted, drain, handback.cut_off(close, drain, self.drain) + handback.reserve)
-
-
-@dataclass(frozen=True, slots=True)
 class Lending:
-    """One window, or several that one machine outlasts.
+    """The life of one Machine, which may outlast several windows.
 
     :param start: when the machine is wanted; None if that was so at the start of the period.
-    :param close: None, as is ``shutdown``, if no close is known.
+    :param close: the schedule's close or the booking's start that ends it, or else when another control does.
+        None, as is ``shutdown``, if no end is known.
     :param too_short: the machine could not be handed back in time, so it is not created.
     """
 
@@ -58,104 +68,230 @@ class Lending:
     too_short: bool = False
 
 
-def lendings(
-    terms: ShutdownTerms,
-    forecast: Forecast,
-    period: Period,
-    *,
-    not_before: datetime | None = None,
-    up: bool = False,
-    going: Lending | None = None,
-    missed: Callable[[datetime, datetime], bool] = lambda unwanted, close: False,
-) -> list[Lending]:
-    """Return what becomes of a machine in each window of a period.
+@dataclass(frozen=True, slots=True)
+class MachineForecast:
+    """The lendings of a period, and what the controls decide from each instant on."""
 
-    :param not_before: the end of a time in which the machine does not follow its schedule.
-    :param up: it is kept up in that time, rather than down.
-    :param going: the lending whose drain has begun ahead of its close. The machine stays down until then, even if the
-        schedule no longer closes.
-    :param missed: whether no machine was created for a close whose hand-back came due at an instant, for a reason that
-        the period does not show.
+    lendings: Sequence[Lending]
+    rulings: Sequence[tuple[datetime, Ruling]]
+
+    @property
+    def first_shutdown(self) -> Shutdown | None:
+        """The end of the present lending, or else of the next."""
+        return next((lending.shutdown for lending in self.lendings if not lending.too_short), None)
+
+    def ruling(self, at: datetime) -> Ruling:
+        """Return what the controls decide at an instant of the period."""
+        return self.rulings[bisect_right(self.rulings, at, key=lambda entry: entry[0]) - 1][1]
+
+    def kept_by_owner(self, at: datetime) -> bool:
+        """Whether a reclaim or a booking, under whichever name, decides at an instant."""
+        return self.ruling(at).want in _KEPT_BY_OWNER
+
+    def released(self, since: datetime) -> datetime | None:
+        """Return the first instant from ``since`` on at which the owner does not keep the server, if there is one."""
+        instants = [since, *(at for at, _ in self.rulings if at > since)]
+        return next((at for at in instants if not self.kept_by_owner(at)), None)
+
+
+def foresee(
+    situation: Situation, windows: Sequence[Window], period: Period, *, now: datetime | None = None
+) -> MachineForecast:
+    """Return the lendings that are under way or begin in a period.
+
+    :param windows: those of its schedule, in order. The last one may close after the period.
+    :param now: when the situation was read, if that was not at the start of the period.
     """
-    if going and going.close and going.shutdown and period.start < going.close and going.shutdown.drain < period.end:
-        drain = going.shutdown.drain
-        begun = [each for each in _windows(terms, forecast, period, None, missed) if (each.start or drain) <= drain]
-        *earlier, current = _merged(begun) or [going]
-        later = _windows(terms, forecast, period, max(going.close, not_before or going.close), missed)
-        return [*earlier, replace(going, start=current.start), *_merged(list(later))]
-    windows = list(_windows(terms, forecast, period, None if up else not_before, missed))
-    if up and not_before is not None and period.start < not_before:
-        # It goes for the last close that the hold reaches; one before the period is taken to be at its start.
-        reached = [each for each in windows if (each.start or period.start) <= not_before]
-        close = reached[-1].close if reached else period.start
-        kept = Lending(None, close, terms.shutdown(close, held=not_before) if close else None)
-        windows = [kept, *windows[len(reached) :]] if not_before < period.end else []
-    return _merged(windows)
+    controls = _ComingControls(situation, windows, period, max(period.start, now or period.start))
+    machine = _ForeseenMachine(situation, period)
+    rulings = []
+    for at, next_change in pairwise([*controls.changes(), FOREVER]):
+        moment = controls.at(at)
+        machine.follow(moment, until=next_change)
+        rulings.append((at, moment.ruling))
+    return MachineForecast(machine.lendings(), rulings)
 
 
-def around_bookings(
-    windows: Iterable[Lending],
-    terms: ShutdownTerms,
-    bookings: Sequence[tuple[datetime, datetime | None]],
-    period: Period,
-) -> Iterator[Lending]:
-    """Yield what bookings leave of each window (contract B13.5).
-
-    :param bookings: their starts and ends, in order.
-    """
-    booked = replace(terms, handback=booking_terms(terms.handback))
-    for window in windows:
-        left: Lending | None = window
-        for start, until in () if window.too_short else bookings:
-            if left is None or (down := booked.shutdown(start)).unwanted >= period.end:
-                break
-            opens, usual = left.start or period.start, left.shutdown
-            if until is not None and until <= opens:
-                continue
-            if opens < down.unwanted and usual is not None and usual.drain <= down.drain:
-                # The close comes first, but the booking may cut its drain short.
-                cut = usual.gone is not None and start < usual.gone
-                left = replace(left, shutdown=usual._replace(gone=start)) if cut else left
-                break
-            if opens < down.unwanted:
-                yield Lending(left.start, start, down)
-            if until is None or until >= min(left.close or period.end, period.end):
-                left = None
-            else:
-                left = replace(left, start=until, too_short=usual is not None and until >= usual.unwanted)
-        if left is not None:
-            yield left
+def announced_windows(now: datetime, next_change: datetime | None, *, active: bool) -> list[Window]:
+    """Return the windows that the status of a schedule tells of: the present one, or the opening of the next."""
+    if next_change is not None and not now < next_change < FOREVER:
+        next_change = None
+    if active:
+        return [Window(now, next_change)]
+    return [] if next_change is None else [Window(next_change)]
 
 
-def _merged(windows: list[Lending]) -> list[Lending]:
-    found: list[Lending] = []
-    for lending in windows:
-        before = found[-1].shutdown if found and not found[-1].too_short else None
-        if before is None or lending.start is None or lending.start > before.drain or lending.too_short:
-            found.append(lending)
-        else:
-            # A window that opens within the grace period keeps the machine.
-            found[-1] = replace(lending, start=found[-1].start)
-    return found
+def ruling_of(situation: Situation, at: datetime) -> Ruling:
+    """Return what the controls decide at an instant, if the schedule is active then."""
+    return _ComingControls(situation, [Window(at)], Period(at, at), at).at(at).ruling
 
 
-def _windows(
-    terms: ShutdownTerms,
-    forecast: Forecast,
-    period: Period,
-    not_before: datetime | None,
-    missed: Callable[[datetime, datetime], bool],
-) -> Iterator[Lending]:
-    intervals = forecast.intervals(period)
-    announced = {verdict.until for _, verdict in forecast.verdicts if verdict.active}
-    for interval in intervals:
-        opens, close = max(interval.start, not_before or interval.start), interval.whole_end
-        if opens >= interval.end:
-            continue
-        start = opens if opens > period.start else None
-        if close is None:
-            yield Lending(start)
-        else:
-            shutdown = terms.shutdown(close, announced=close in announced)
-            too_short = (start is not None and start >= shutdown.unwanted) or missed(shutdown.unwanted, close)
-            yield Lending(start, close, shutdown, too_short)
+def usual_shutdown(terms: DeadlineTerms, close: datetime) -> Shutdown:
+    """Return the shutdown for an announced close with which no other control interferes."""
+    deadline = planned_deadline(terms, close=close)
+    drain = deadline.drain_start or close + max(terms.grace, terms.shortest_grace)
+    return Shutdown(terms.unwanted_for_close(close), drain, deadline.gone_by)
+
+
+def _gone_at_latest(terms: DeadlineTerms, gone_by: datetime, drain: datetime) -> datetime:
+    """Return the deadline, or a later instant if the drain begins too late to keep it."""
+    return terms.drain_end(gone_by, drain) + booking_terms(terms.handback).reserve
+
+
+class _Moment(NamedTuple):
+    """What the controller will see at an instant: the ruling, and the two instants that a deadline can count from."""
+
+    at: datetime
+    ruling: Ruling
+    close: datetime | None
+    booked_from: datetime | None
+
+
+class _ComingControls:
+    """The state of the controls at any instant of a period."""
+
+    def __init__(self, situation: Situation, windows: Sequence[Window], period: Period, now: datetime) -> None:
+        self._situation = situation
+        self._windows = windows
+        self._period = period
+        self._openings = [window.opens for window in windows]
+        self._all_names = (situation.own, *situation.other_names)
+        self._bookings = [reclaim for name in self._all_names for reclaim in name.reclaims if reclaim.start]
+
+        # An emergency reclaim may last until the next opening. The controller then ends it by editing the annotation.
+        self._next_opening = next((opens for opens in self._openings if opens > now), FOREVER)
+        lasting = tuple(reclaim for reclaim in situation.own.reclaims if not reclaim.until_opening)
+        self._own_after_opening = replace(situation.own, reclaims=lasting)
+
+    def changes(self) -> list[datetime]:
+        """Return the start of the period, and each later instant at which the ruling can change."""
+        terms = self._situation.terms
+        closes = [window.close for window in self._windows if window.close is not None]
+        if self._situation.early_drain is not None:
+            closes.append(self._situation.early_drain.close)
+
+        instants = {*self._openings, *closes, *map(terms.unwanted_for_close, closes)}
+        instants.update(at for name in self._all_names for at in name.changes())
+        instants.update(terms.unwanted_for_booking(booking.start) for booking in self._bookings if booking.start)
+        start = self._period.start
+        known_until = max([self._period.end, *closes])
+        return [start, *sorted(at for at in instants if start < at <= known_until and at < FOREVER)]
+
+    def at(self, at: datetime) -> _Moment:
+        situation = self._situation
+        terms = situation.terms
+        active, close = self._schedule_at(at)
+        early = situation.early_drain
+        if early is not None and terms.unwanted_for_close(early.close) <= at < early.close:
+            close = early.close
+
+        booking = first_booking(self._bookings, at) if self._bookings else None
+        booked_from = None if booking is None else booking.start
+        ruling = ruling_at(
+            at,
+            situation.own if at < self._next_opening else self._own_after_opening,
+            self._surroundings_at(at),
+            active=active,
+            handing_back=active and close is not None and terms.unwanted_for_close(close) <= at,
+            booked=booked_from is not None and terms.unwanted_for_booking(booked_from) <= at,
+        )
+        return _Moment(at, ruling, close, booked_from)
+
+    def _schedule_at(self, at: datetime) -> tuple[bool, datetime | None]:
+        """Return whether the schedule is active, and its announced or last close."""
+        opened = bisect_right(self._openings, at)
+        if not opened:
+            return False, self._situation.last_close or self._period.start
+        window = self._windows[opened - 1]
+        if window.close is not None and window.close <= at:
+            return False, window.close
+        return True, window.close if window.announced else None
+
+    def _surroundings_at(self, at: datetime) -> Surroundings:
+        surroundings = self._situation.surroundings
+        for other_name in self._situation.other_names:
+            ruling = ruling_at(at, other_name)
+            if ruling.cause.blocks_server:
+                return replace(surroundings, taken_back=True, taken_back_at_once=not ruling.grace)
+        return surroundings
+
+
+class _ForeseenMachine:
+    """Creates and deletes an imagined Machine as the rulings demand, and notes each lending."""
+
+    def __init__(self, situation: Situation, period: Period) -> None:
+        self._terms = situation.terms
+        self._paused = situation.surroundings.paused
+        self._period = period
+        self._running = situation.running
+        self._created: datetime | None = None
+        self._unwanted_since = situation.unwanted_since
+        self._reported_grace_end = situation.grace_end
+        self._ended: list[Lending] = []
+
+        early = situation.early_drain
+        if early is not None:
+            usual = usual_shutdown(self._terms, early.close)
+            if usual.gone is not None and usual.unwanted <= period.start < early.close:
+                gone = None if self._paused else _gone_at_latest(self._terms, usual.gone, early.start)
+                self._ended.append(Lending(None, early.close, Shutdown(usual.unwanted, early.start, gone)))
+
+    def lendings(self) -> list[Lending]:
+        return [*self._ended, Lending(self._created)] if self._running else self._ended
+
+    def follow(self, moment: _Moment, *, until: datetime) -> None:
+        """Do what the controller does from a moment up to the next change."""
+        if not moment.ruling.want.down:
+            # A machine that is wanted again during its grace period stays.
+            self._unwanted_since = None
+            self._reported_grace_end = None
+        if not self._running:
+            self._create_if_wanted(moment)
+        elif moment.ruling.want.down:
+            self._delete_after_grace(moment, until)
+
+    def _create_if_wanted(self, moment: _Moment) -> None:
+        start = moment.at if moment.at > self._period.start else None
+        if moment.ruling.freezes or (start is not None and start >= self._period.end):
+            return
+        if not moment.ruling.want.down:
+            self._running = True
+            self._created = start
+        elif moment.ruling.want is Want.HANDING_BACK and moment.close is not None:
+            already_listed = bool(self._ended) and self._ended[-1].close == moment.close
+            if not already_listed:
+                shutdown = usual_shutdown(self._terms, moment.close)
+                self._ended.append(Lending(start, moment.close, shutdown, too_short=True))
+
+    def _delete_after_grace(self, moment: _Moment, until: datetime) -> None:
+        # The grace period also runs during a freeze, which postpones only the deletion.
+        unwanted = self._unwanted_since or moment.at
+        self._unwanted_since = unwanted
+        deadline = planned_deadline(self._terms, close=moment.close, booked_from=moment.booked_from)
+        gone_by = deadline.gone_by
+        drain = max(moment.at, self._reported_grace_end or self._grace_end(moment, unwanted, gone_by))
+        if moment.ruling.freezes or drain >= until:
+            return
+
+        # A deadline that is still far away, such as next week's booking, says nothing about this shutdown.
+        by_schedule = moment.ruling.want.by_schedule
+        hurried = gone_by is not None and self._terms.latest_drain_start(gone_by) <= drain
+        promised = hurried or (by_schedule and deadline.close is not None)
+        gone = None
+        # The kill switch deletes a paused Machine, but Cluster API does not remove it.
+        if gone_by is not None and promised and not self._paused:
+            gone = _gone_at_latest(self._terms, gone_by, drain)
+
+        close: datetime | None = unwanted
+        if hurried and deadline.cause is DeadlineCause.BOOKING:
+            close = moment.booked_from
+        elif hurried or by_schedule:
+            close = moment.close
+        self._ended.append(Lending(self._created, close, Shutdown(unwanted, drain, gone)))
+        self._running = False
+
+    def _grace_end(self, moment: _Moment, unwanted: datetime, gone_by: datetime | None) -> datetime:
+        if not moment.ruling.grace:
+            return unwanted
+        coming_close = moment.close if moment.ruling.want is Want.HANDING_BACK else None
+        return self._terms.grace_end(unwanted, coming_close=coming_close, gone_by=gone_by)

@@ -196,9 +196,11 @@ class _Simulated:
 
     def decide(self, at: datetime) -> Verdict:
         """Return the verdict in force, overrides included; ``again`` is the time of the next decision."""
-        schedule, evaluator, spec = self._schedule, self._evaluator, self._evaluator.prepared
+        schedule = self._schedule
+        evaluator = self._evaluator
         if self._memory is not None and self._memory[0] <= at:
-            self._fields, self._memory = {**self._fields, **self._memory[1]}, None
+            self._fields = {**self._fields, **self._memory[1]}
+            self._memory = None
         others = _OtherSchedules(self._simulation, schedule, at)
         context = Context(
             schedule.namespace,
@@ -215,40 +217,52 @@ class _Simulated:
             raise others.problem
         base = found if isinstance(found, Verdict) else None
         if base is not None and base.active is not self._active:
-            self._active, self._since = base.active, at
+            self._active = base.active
+            self._since = at
         rule = evaluator.rule(base or Verdict(False), at, context)
-        result = apply_overrides(spec.overrides, self._records, base, rule, at)
+        result = apply_overrides(evaluator.prepared.overrides, self._records, base, rule, at)
         self._records = {entry.name: entry for entry in result.records}
         verdict = result.verdict
         base = with_calendar_end(base, result.records) if base is not None else None
         if verdict is None:
             assert isinstance(found, DecisionFailure)
-            if spec.almanac is not None and spec.almanac.horizon is not None and at >= spec.almanac.horizon:
-                raise HorizonReached(str(schedule), at, f"{found.reason}: {found.message}", spec.almanac.horizon)
-            if not others.may_recover:
-                raise ConfigError(f"{schedule}: no verdict at {rfc3339(at)}: {found.reason}: {found.message}")
-            message = f"no verdict at {rfc3339(at)}, so the last one is held: {found.message}"
-            note = EventNote(reason=found.reason, message=message, warning=True, once=found.message)
-            verdict = Verdict(self._reported, None, found.reason, found.message, (note,))
+            verdict = self._hold_last_verdict(found, at, may_recover=others.may_recover)
         self._reported = verdict.active
         self._fields = {**self._fields, **(found.status or {}), "overrides": write_records(result.records)}
-        self.states.append(
-            _State(
-                at, result.verdict is not None, verdict.until, self._fields, None if base is None else base.calendar_end
-            )
-        )
-        instants = [result.again, *others.changes, self._memory[0] if self._memory is not None else None]
-        if base is not None:
-            instants.append(base.again)
-            if result.overridden and not evaluator.provider.pure:
-                # For other verdicts the override has the whole future.
-                instants.append(base.until)
-        again = min((instant for instant in instants if instant is not None and instant > at), default=None)
+        calendar_end = None if base is None else base.calendar_end
+        self.states.append(_State(at, result.verdict is not None, verdict.until, self._fields, calendar_end))
+        again = self._next_decision(at, base, [result.again, *others.changes], overridden=bool(result.overridden))
         warnings = [
             EventNote(reason=each.reason, message=each.message, warning=True, once=each.message)
             for each in (base.conditions if base is not None else ())
         ]
         return replace(verdict, notes=(*verdict.notes, *result.notes, *warnings), again=again, rule=None)
+
+    def _hold_last_verdict(self, failure: DecisionFailure, at: datetime, *, may_recover: bool) -> Verdict:
+        """Bridge a gap in recorded values. Any other failure ends the forecast with an error."""
+        almanac = self._evaluator.prepared.almanac
+        why = f"{failure.reason}: {failure.message}"
+        if almanac is not None and almanac.horizon is not None and at >= almanac.horizon:
+            raise HorizonReached(str(self._schedule), at, why, almanac.horizon)
+        if not may_recover:
+            raise ConfigError(f"{self._schedule}: no verdict at {rfc3339(at)}: {why}")
+        message = f"no verdict at {rfc3339(at)}, so the last one is held: {failure.message}"
+        note = EventNote(reason=failure.reason, message=message, warning=True, once=failure.message)
+        return Verdict(self._reported, None, failure.reason, failure.message, (note,))
+
+    def _next_decision(
+        self, at: datetime, base: Verdict | None, changes: Sequence[datetime | None], *, overridden: bool
+    ) -> datetime | None:
+        """Return when to decide again, given the next changes of the overrides and of other schedules."""
+        instants = list(changes)
+        if self._memory is not None:
+            instants.append(self._memory[0])
+        if base is not None:
+            instants.append(base.again)
+            # A provider that keeps state has to see each of its changes, even while an override hides them.
+            if overridden and not self._evaluator.provider.pure:
+                instants.append(base.until)
+        return min((instant for instant in instants if instant is not None and instant > at), default=None)
 
 
 def _memory(provider: Provider[Any], status: Mapping[str, Any]) -> tuple[datetime, Mapping[str, Any]] | None:

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import hashlib
 from collections.abc import Iterable, Mapping
-from datetime import datetime, timedelta
+from datetime import datetime
 from typing import Final
 
 from fivespot.contract.reclaim import Reclaim, read_reclaims
@@ -77,20 +77,6 @@ def drop_expired(annotations: Mapping[str, str], now: datetime, *, by: str | Non
     """
     expired = (each for each in read_reclaims(annotations) if each.expired(now))
     return drop_reclaims(each for each in expired if by is None or (each.name and each.is_by(by)))
-
-
-def reclaimed_until(reclaims: Iterable[Reclaim], at: datetime, lead: timedelta = timedelta()) -> datetime | None:
-    """Return the first instant from ``at`` on that no reclaim covers; None if there is none.
-
-    :param lead: the time before a booking in which no machine is started.
-    """
-    for each in sorted(reclaims, key=lambda each: each.start or at):
-        if each.start is not None and each.start - at > lead:
-            break
-        if each.until is None:
-            return None
-        at = max(at, each.until)
-    return at
 
 
 def first_booking(reclaims: Iterable[Reclaim], now: datetime) -> Reclaim | None:

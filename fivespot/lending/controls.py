@@ -52,7 +52,7 @@ class Drain(IntEnum):
 
 
 class Controls(msgspec.Struct, frozen=True, gc=False, kw_only=True):
-    """The state of every control. A kind that lacks one leaves it at its default.
+    """The state of every control. Only :func:`.control_inputs.ruling_at` builds it.
 
     :param at_once: a reclaim, under whichever name, asks for no grace.
     :param booked: a booking, under whichever name, leaves no more time.
@@ -101,6 +101,11 @@ class Cause:
     by_schedule: bool
     ends: str
     undo: tuple[str, str] | None = None
+
+    @property
+    def plain_name(self) -> str:
+        """Its name for a message. It also stands in for ``details`` where a cause has none."""
+        return self.name.replace("`", "")
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

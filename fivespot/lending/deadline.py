@@ -135,6 +135,26 @@ class DeadlineTerms(msgspec.Struct, frozen=True, kw_only=True):
         """Return the last instant at which the whole drain and the reserve still fit."""
         return booking_terms(self.handback).latest_start(gone_by, self.drain)
 
+    def grace_end(
+        self,
+        begun: datetime,
+        *,
+        coming_close: datetime | None,
+        gone_by: datetime | None,
+        at_least_until: datetime | None = None,
+    ) -> datetime:
+        """Return when the Machine is deleted, for a shutdown with a grace period that began at ``begun``.
+
+        :param coming_close: the close ahead of which the shutdown began. The grace period counts from it.
+        :param at_least_until: prolongs the grace period, as far as the deadline allows.
+        """
+        end = max(begun, coming_close or begun) + max(self.grace, self.shortest_grace)
+        end = max(end, at_least_until or end)
+        if gone_by is None:
+            return end
+        # B11.3: a deadline shortens the grace period, but not below the administrator's shortest grace.
+        return max(min(end, self.latest_drain_start(gone_by)), begun + self.shortest_grace)
+
     def at_risk_after(self, gone_by: datetime) -> datetime:
         """Return the last start of a drain that leaves ``minDrain`` and nearly the whole reserve."""
         terms = booking_terms(self.handback)

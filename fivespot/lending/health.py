@@ -23,9 +23,9 @@ from fivespot.contract import (
 from fivespot.contract.late import HANDBACK_OVERDUE, HELD_PAST_CLOSE
 from fivespot.runtime.objects import rfc3339
 
-from .controls import CAUSES
+from .controls import CAUSES, Want
 from .deadline import NO_DEADLINE, Deadline, DeadlineState, reported_deadline
-from .status import HostCounts, StatedCondition, Status
+from .status import HostCounts, StatedCondition, Status, value_at
 
 WORKLOAD_CONDITIONS: Final = (
     ConditionType.CHILD_CLUSTER_REACHABLE,
@@ -193,6 +193,7 @@ class Health(NamedTuple):
     :param settled: its controller has nothing left to do (condition Ready).
     :param current: the status is that of the present spec.
     :param deadline: as reported, while there is something to hand back.
+    :param server_in_use: a machine of another name is on its server.
     """
 
     state: State
@@ -203,6 +204,7 @@ class Health(NamedTuple):
     current: bool
     awaited: Awaited
     deadline: Deadline = NO_DEADLINE
+    server_in_use: bool = False
 
     def at(self, now: datetime, schedule: Announced | None) -> Health:
         """Add the problems that only a clock shows. The grade stays, because the health checks have no clock."""
@@ -253,7 +255,7 @@ class Health(NamedTuple):
     @property
     def back(self) -> bool:
         """Whether its owner has it."""
-        return self.state is State.DOWN
+        return self.state is State.DOWN and not self.server_in_use
 
     @property
     def late(self) -> bool:
@@ -281,7 +283,8 @@ def health_of(status: Status, generation: int) -> Health:
     awaited = _awaited(status, codes, state) if current else Awaited()
     to_hand_back = status.has_objects or status.condition(CapacityCondition.HANDBACK_COMPLETE).is_false
     deadline = reported_deadline(status) if to_hand_back else NO_DEADLINE
-    return Health(state, problems, grade, wanted, settled, current, awaited, deadline)
+    server_in_use = bool(status.raw.get("serverInUseBy"))
+    return Health(state, problems, grade, wanted, settled, current, awaited, deadline, server_in_use)
 
 
 def _awaited(status: Status, codes: set[Code], state: State) -> Awaited:
@@ -377,6 +380,8 @@ def _state(status: Status, *, wanted: bool, held: bool) -> State:
     if status.ready and (held or not leaving):
         awaits_replicas = status.target is not None and status.start_requested is not None
         return State.STARTING if awaits_replicas else State.UP
+    if not wanted and _keeps_replicas(status):
+        return State.UP
     # A Node can outlive all objects of its machine, and then only Late tells.
     overdue = late.is_true and late.reason == HANDBACK_OVERDUE
     left = status.has_objects or overdue or status.condition(CapacityCondition.HANDBACK_COMPLETE).is_false
@@ -385,6 +390,16 @@ def _state(status: Status, *, wanted: bool, held: bool) -> State:
     if leaving or (left and not wanted):
         return State.DRAINING
     return State.STARTING if wanted else State.DOWN
+
+
+def _keeps_replicas(status: Status) -> bool:
+    """Whether a capacity leaves its target at a lent size, because its schedule has never given a verdict."""
+    if status.target is None or status.condition(CapacityCondition.HANDBACK_COMPLETE):
+        return False
+    period = value_at(status.raw, "history", "current")
+    lent_before = period is not None and value_at(period, "unwanted") is None
+    found_running = "writtenValue" not in status.raw and bool(status.target.in_use or status.target.ready)
+    return status.decided_by == Want.INACTIVE and (lent_before or found_running)
 
 
 def _state_of_set(status: Status, counts: HostCounts) -> State:

@@ -34,6 +34,8 @@ class FeedEntry(msgspec.Struct, frozen=True, gc=False):
     revision: int
     scope: Scope
     row: Row
+    second_scope: Scope | None = None
+    """A further right that a viewer needs."""
 
 
 class Feed:
@@ -52,7 +54,7 @@ class Feed:
         self._entries: dict[str, FeedEntry] = {}
         self._tombstones: OrderedDict[str, None] = OrderedDict()
 
-    def put(self, scope: Scope, row: Row, now: int = 0) -> None:
+    def put(self, scope: Scope, row: Row, now: int = 0, *, second_scope: Scope | None = None) -> None:
         """Add or replace a row, and note when something unusual begins or ends. An equal row changes nothing."""
         old = self._entries.get(row.id)
         if isinstance(row, MachineRow | ScheduleRow):
@@ -66,17 +68,20 @@ class Feed:
         if old is not None:
             self._drop(row.id)
         self.revision += 1
-        self._entries[row.id] = FeedEntry(self.revision, scope, row)
+        self._entries[row.id] = FeedEntry(self.revision, scope, row, second_scope)
 
     def remove(self, row_id: str) -> None:
         """Replace a row, if there is one, by a tombstone."""
         old = self._entries.get(row_id)
         if old is None:
             return
-        self.put(old.scope, Removed(row_id))
+        self.put(old.scope, Removed(row_id), second_scope=old.second_scope)
         self._tombstones[row_id] = None
         if len(self._tombstones) > TOMBSTONES:
             self.floor = self._drop(next(iter(self._tombstones))).revision
+
+    def entry(self, row_id: str) -> FeedEntry | None:
+        return self._entries.get(row_id)
 
     def get(self, row_id: str) -> Row | None:
         entry = self._entries.get(row_id)

@@ -21,7 +21,7 @@ from fivespot.views.rows import (
     MachineRow,
     Removed,
     lending_id,
-    lending_row,
+    read_lending,
     row_at,
     schedule_id,
     schedule_row,
@@ -30,6 +30,7 @@ from fivespot.views.rows import (
 from .definitions import Definitions
 from .feed import Feed, Scope
 from .forecaster import Forecaster
+from .machine_forecasts import MachineForecasts
 
 MACHINES: Final = kinds.MACHINES.resource.qualified
 _REVIEW_SECONDS: Final = 20.0
@@ -51,6 +52,7 @@ class Sources:
         self._definitions = definitions
         self._feed = feed
         self._forecaster = forecaster
+        self.forecasts = MachineForecasts(feed, clock)
         self.machines: Informer
         self.schedules = DynamicInformers(self._open_schedules)
         self._capacities = DynamicInformers(self._open_capacities)
@@ -86,10 +88,16 @@ class Sources:
 
     def _lending_changed(self, kind: kinds.LendableKind, change: Change) -> None:
         if change.type is ChangeType.DELETED:
-            self._feed.remove(lending_id(kind, change.key))
+            self._remove_lending(lending_id(kind, change.key))
         else:
             scope = Scope(change.head.namespace, share(kind.resource.qualified))
-            self._feed.put(scope, self._timed(lending_row(change.object, kind, self._clock.now())), self._now())
+            row, situation = read_lending(change.object, kind, self._clock.now())
+            row = self.forecasts.put(scope, row, situation)
+            self._feed.put(scope, self._timed(row), self._now())
+
+    def _remove_lending(self, row_id: str) -> None:
+        self.forecasts.remove(row_id)
+        self._feed.remove(row_id)
 
     def _timed(self, row: MachineRow) -> MachineRow:
         return row_at(row, self._feed.get(f"{row.namespace}/{row.schedule}"), self._clock.now())
@@ -141,7 +149,11 @@ class Sources:
     def _remove_rows(self, resource: Resource) -> None:
         # The feed is searched, because the informer may have dropped objects whose deletion it had not delivered yet.
         for entry in self._feed.after(0):
-            if entry.scope.resource == resource.qualified and not isinstance(entry.row, Removed):
+            if entry.scope.resource != resource.qualified:
+                continue
+            if isinstance(entry.row, MachineRow):
+                self._remove_lending(entry.row.id)
+            elif not isinstance(entry.row, Removed):
                 self._remove_schedule(entry.row.id)
 
     def _track_gaps(self, status: InformerStatus) -> None:

@@ -107,6 +107,7 @@ class ViewerStream:
     async def _update(self, send_line: Send) -> None:
         viewer, grants = await self.authorize()
         detail = await self._read_detail(viewer, grants)
+        await self._sources.forecasts.refresh()
         feed, before, now = self._feed, self._cursor, self._clock.now().timestamp()
         self._cursor = _Cursor(f"{feed.epoch}{abs(hash(grants)):x}", feed.revision)
         reset = before.view != self._cursor.view or not feed.floor <= before.revision <= feed.revision
@@ -116,6 +117,7 @@ class ViewerStream:
             entry
             for entry in feed.after(before.revision)
             if covers(grants, entry.scope) and not (reset and isinstance(entry.row, Removed))
+            if entry.second_scope is None or covers(grants, entry.second_scope)
         ]
         self._quiet_ticks += 1
         due = self._clock.monotonic() >= self._heartbeat_due or self._quiet_ticks >= _QUIET_TICKS

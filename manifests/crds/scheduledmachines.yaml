@@ -834,6 +834,14 @@ spec:
               takenBackBy:
                 description: Name of the other ScheduledMachine whose reclaim or kill switch keeps this one down.
                 type: string
+              serverInUseBy:
+                description: Name of the other machine that is on the server while this one is down. The server
+                  is not back until it goes.
+                type: string
+              pausedByClusterAPI:
+                description: True while its Cluster or Machine is paused. Condition Paused has the same reason for
+                  a hold.
+                type: boolean
               stopLease:
                 description: The Lease, as NAMESPACE/NAME, with the administrator's stop, while that keeps the machine
                   as it is.

@@ -2,46 +2,47 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
-from datetime import datetime, timedelta
-from typing import Any, Final
+from datetime import datetime
 
-from fivespot.api import ConditionType, Reason
+from fivespot.api import ConditionType
 from fivespot.contract import clean
-from fivespot.contract.handback import Handback
 from fivespot.contract.late import HANDBACK_AT_RISK
 from fivespot.contract.reclaim import Reclaim
-from fivespot.controllers.scheduledmachine import SpecView
+from fivespot.forecast.forecast import Period
+from fivespot.forecast.lending import (
+    Window,
+    foresee,
+)
+from fivespot.forecast.situation import Situation
+from fivespot.lending.controls import Want
+from fivespot.lending.deadline import DeadlineCause, booking_terms, reported_deadline
 from fivespot.lending.pause import TEXT_BYTES
-from fivespot.lending.status import read_instant
-from fivespot.runtime import find_condition
+from fivespot.lending.status import Status
 from fivespot.runtime.objects import rfc3339
 
-_USUAL: Final = Handback(timedelta())
 
-
-def booking_caveat(status: Mapping[str, Any]) -> str:
+def booking_caveat(status: Status) -> str:
     """Return why the server may not be back at the start of its first booking; "" if nothing speaks against it."""
-    late = find_condition(status.get("conditions"), ConditionType.LATE) or {}
-    binds = "bookedFrom" in status and status["bookedFrom"] == status.get("handbackDeadline")
-    return clean(str(late["message"]), 2 * TEXT_BYTES) if binds and late.get("reason") == HANDBACK_AT_RISK else ""
+    late = status.condition(ConditionType.LATE)
+    at_risk = late.reason == HANDBACK_AT_RISK and reported_deadline(status).cause is DeadlineCause.BOOKING
+    return clean(late.message, 2 * TEXT_BYTES) if at_risk else ""
 
 
-def caveat(reclaim: Reclaim, spec: SpecView, status: Mapping[str, Any], now: datetime) -> str:
+def caveat(reclaim: Reclaim, situation: Situation, status: Status, now: datetime) -> str:
     """Return what keeps the machine, or may use the reclaim up; "" if nothing does."""
-    scheduled, paused, ready = (
-        find_condition(status.get("conditions"), each) or {}
-        for each in (ConditionType.SCHEDULED, ConditionType.PAUSED, ConditionType.READY)
-    )
-    if scheduled.get("reason") not in (Reason.RECLAIMED, Reason.SERVER_TAKEN_BACK) or not status.get("machineRef"):
+    # A period of one instant leaves out the end of the reclaim, so the drain shows even if that end calls it off.
+    forecast = foresee(situation, [Window(now)], Period(now, now))
+    ruling = forecast.ruling(now)
+    if ruling.want not in (Want.RECLAIMED, Want.TAKEN_BACK) or not status.has_machine:
         return ""
-    stopped = paused.get("reason") == Reason.STOPPED
-    # Cluster API finishes a deletion that has begun, whatever the manager is told.
-    if paused.get("status") == "True" and not (stopped and ready.get("reason") == Reason.NODE_DRAINING):
-        what = "the administrator's stop" if stopped else "the pause of its Cluster or Machine"
-        return f"the machine stays until {what} ends ({clean(str(paused.get('message', '')), 2 * TEXT_BYTES)})"
-    drain = read_instant(status.get("nextCleanup")) or now
-    gone = drain + spec.drain_timeout + (spec.handback or _USUAL).reserve
+    # Once a Machine is deleted, only Cluster API's own pause can still keep it.
+    if ruling.freezes and (situation.running or situation.surroundings.paused):
+        what = "the administrator's stop" if situation.surroundings.stopped else "the pause of its Cluster or Machine"
+        details = clean(status.condition(ConditionType.PAUSED).message, 2 * TEXT_BYTES)
+        return f"the machine stays until {what} ends ({details})"
+    shutdown = forecast.first_shutdown
+    drain = now if shutdown is None else shutdown.drain
+    gone = drain + situation.terms.drain + booking_terms(situation.terms.handback).reserve
     if reclaim.until is None or reclaim.until >= gone:
         return ""
     if reclaim.until <= drain:

@@ -10,15 +10,18 @@ from typing import Final, NamedTuple
 
 from msgspec import structs
 
-from fivespot.api import Reason, names
+from fivespot.api import Phase, Reason, names
 from fivespot.cli.cluster.kinds import SCHEDULED_MACHINE
+from fivespot.cli.cluster.other_names import LentServers
 from fivespot.cli.cluster.server_time import server_clock
 from fivespot.controllers.scheduledmachine import Answers, read_stored_status
+from fivespot.forecast.situation import situation_of
 from fivespot.lending.bookings import list_reclaims
 from fivespot.lending.controls import CAUSES, Want
 from fivespot.lending.servers import server_of
+from fivespot.lending.status import Status
 from fivespot.runtime import Clock, FivespotError, Key, Object
-from fivespot.views.explanation.explain import Explanation, explain
+from fivespot.views.explanation.explain import explain
 from fivespot.views.explanation.judge import judge_object
 from fivespot.views.explanation.live import LiveInputs
 from fivespot.views.explanation.verdict import Settled
@@ -26,7 +29,6 @@ from fivespot.views.summaries import summarize_machine
 
 from .annotation import Annotator, Outcome
 from .caveats import booking_caveat, caveat
-from .other_names import LentServers
 
 _LOOK_AHEAD: Final = 20.0
 _CONTROLLER: Final = 3.0
@@ -69,16 +71,23 @@ class _Preview:
         client = self.run.session.snapshot
         inputs = LiveInputs(client, None)
         judged = await judge_object(client, self.clock, obj, inputs, capi_version=None, answers=Answers())
-        found, s, status = explain(judged), judged.snapshot, judged.status.raw
-        if found.settled is not Settled.CANNOT_TELL:
-            events = [*_state(found), *((each.at, each.what) for each in found.next)]
+        explanation = explain(judged)
+        now = judged.snapshot.now
+        if explanation.settled is not Settled.CANNOT_TELL:
+            status = judged.status
+            situation = judged.situation
+            events: _Events = [(each.at, each.what) for each in explanation.next]
+            # The end of a grace period is among those events already.
+            if explanation.reason != Reason.GRACE_PERIOD_ACTIVE:
+                events.insert(0, (None, f"now: {_present_state(status)}"))
         elif not self.run.dry_run and (answer := await _reported(self.run, obj, self.clock, self.patience)):
-            summary, status = summarize_machine(answer), answer.decode(truncate=True).get("status") or {}
-            message = summary.status.message
-            events = [(None, f"now: {_DOWN if message == summary.taken_back else message}")]
+            status = summarize_machine(answer).status
+            situation = situation_of(answer.decode(truncate=True), now)
+            events = [(None, f"now: {_present_state(status)}")]
         else:
             return None
-        warning = booking_caveat(status) if s.reclaim is None else caveat(s.reclaim, s.spec, status, s.now)
+        reclaim = judged.snapshot.reclaim
+        warning = booking_caveat(status) if reclaim is None else caveat(reclaim, situation, status, now)
         return _Consequences(events, warning)
 
     async def of_server(self, obj: Object) -> _Consequences | None:
@@ -111,11 +120,10 @@ class _Preview:
         return _Consequences([*lent, *events], follows.warning and f"{name}: {follows.warning}")
 
 
-def _state(found: Explanation) -> _Events:
-    """Say what happens now, unless another line does."""
-    if found.reason == Reason.GRACE_PERIOD_ACTIVE:
-        return []
-    return [(None, f"now: {_DOWN if found.message == str(found.reclaim) else found.message}")]
+def _present_state(status: Status) -> str:
+    """Return the controller's message, unless that would only repeat the reclaim which the user has just made."""
+    at_rest = status.phase in (Phase.INACTIVE, Phase.DISABLED)
+    return _DOWN if at_rest and status.decided_by in (Want.RECLAIMED, Want.BOOKED) else status.message
 
 
 async def _reported(run: Annotator, written: Object, clock: Clock, patience: float) -> Object | None:

@@ -7,11 +7,19 @@ from typing import Final
 
 from fivespot.api import names
 from fivespot.cli.cluster.kinds import MACHINE
-from fivespot.controllers.scheduledmachine import read_spec
+from fivespot.forecast.forecast import Period
+from fivespot.forecast.lending import (
+    FOREVER,
+    Window,
+    foresee,
+    ruling_of,
+    usual_shutdown,
+)
+from fivespot.forecast.situation import situation_of
+from fivespot.lending.controls import HOLD, Want
 from fivespot.lending.pause import Pause, read_pause
-from fivespot.lending.status import read_instant, value_at
 from fivespot.runtime import ApiError, Object, TransportError
-from fivespot.runtime.objects import rfc3339
+from fivespot.runtime.objects import replace, rfc3339
 from fivespot.views.summaries import summarize_machine
 
 from .annotation import Annotator, Outcome, Terms
@@ -48,18 +56,24 @@ def _reclaimed(run: Annotator, obj: Object) -> str:
 async def _caveat(run: Annotator, obj: Object, pause: Pause) -> str:
     """Name what the hold does not prevent, or what it costs."""
     summary = summarize_machine(obj)
-    if summary.kill_switch:
+    situation = situation_of(obj.decode(truncate=True), run.now)
+    ruling = ruling_of(situation, run.now)
+    if ruling.want is Want.KILLED:
         return "; its kill switch is on, and acts all the same"
-    if reclaim := summary.reclaimed(run.now):
-        return f"; a reclaim outranks a hold, and it is {reclaim}"
+    if ruling.want is Want.RECLAIMED:
+        return f"; a reclaim outranks a hold, and it is {summary.reclaimed(run.now)}"
+    if HOLD not in ruling.yields_to:
+        return f"; the hold is outranked: {ruling.cause.plain_name}"
     with suppress(ApiError, TransportError):
         machine = await run.session.find(MACHINE, obj.key, metadata_only=True)
         if machine is not None and machine.head.deleting:
             return "; its Machine is already being deleted, which a hold cannot undo"
-    body = obj.decode(truncate=True)
-    spec, close = read_spec(body), read_instant(value_at(body, "status", "handbackClose"))
-    # Not status.handbackStart, which an earlier hold has moved.
-    start = spec.handback and close and spec.handback.drain_start(close, spec.grace, spec.drain_timeout)
-    if start and summary.node and pause.in_force(start):
-        return f"; it may miss its deadline, for which the drain was to begin at {rfc3339(start)}"
+    close = summary.status.handback_close
+    if close is None or not situation.running:
+        return ""
+    held = replace(situation, own=replace(situation.own, hold=pause))
+    shutdown = foresee(held, [Window(min(run.now, close), close)], Period(run.now, FOREVER)).first_shutdown
+    planned_drain = usual_shutdown(situation.terms, close).drain
+    if shutdown is None or shutdown.drain > planned_drain:
+        return f"; it may miss its deadline, for which the drain was to begin at {rfc3339(planned_drain)}"
     return ""

@@ -7,6 +7,7 @@ from typing import Any
 
 import click
 
+from fivespot.cli.cluster.other_names import other_names
 from fivespot.cli.cluster.selection import Selection
 from fivespot.cli.cluster.session import Session
 from fivespot.cli.cluster.zones import zone_for_output
@@ -16,8 +17,6 @@ from fivespot.runtime import Key
 from fivespot.runtime.objects import rfc3339
 from fivespot.schedule import Zone
 from fivespot.views.summaries import summarize_machine
-
-from .other_names import other_names
 
 Json = dict[str, Any]
 

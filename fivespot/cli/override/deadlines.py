@@ -7,7 +7,14 @@ from datetime import datetime, timedelta
 from math import ceil
 
 from fivespot.cli.cluster.session import Session
-from fivespot.controllers.scheduledmachine import read_spec
+from fivespot.forecast.forecast import Period
+from fivespot.forecast.lending import (
+    FOREVER,
+    Window,
+    foresee,
+    usual_shutdown,
+)
+from fivespot.forecast.situation import situation_of
 from fivespot.lending.kinds import ScheduleId
 from fivespot.runtime import ApiError, ConfigError, Object
 from fivespot.views.reader import list_schedules
@@ -24,11 +31,11 @@ async def deadline_warning(session: Session, schedule: ScheduleId, close: dateti
     except (ApiError, ConfigError):
         # The right to override a schedule does not include the right to list machines.
         return ""
-    notices = {machine.key.name: _notice_needed(machine, now) for machine in machines}
-    hurried = [name for name, notice in notices.items() if close - now < notice]
+    notices = {machine.key.name: _notice_missed(machine, close, now) for machine in machines}
+    hurried = [name for name, notice in notices.items() if notice is not None]
     if not hurried:
         return ""
-    minutes = ceil(max(notices.values()) / timedelta(minutes=1))
+    minutes = ceil(max(notice for notice in notices.values() if notice is not None) / timedelta(minutes=1))
     return (
         f"{count(len(hurried), 'lent machine')} may miss the deadline or get a shorter drain ({listed(hurried)}), "
         f"because spec.handback needs {minutes}m of notice before a close. "
@@ -52,9 +59,13 @@ async def _machines_following(session: Session, schedule: ScheduleId) -> list[Ob
     return [machine for machine in machines if summarize_machine(machine).schedule in affected]
 
 
-def _notice_needed(machine: Object, now: datetime) -> timedelta:
-    """Return how long before a close the whole drain has to begin; zero without a Machine or a deadline."""
-    spec = read_spec(machine.decode(truncate=True))
-    if spec.handback is None or not summarize_machine(machine).status.raw.get("machineRef"):
-        return timedelta()
-    return now - spec.handback.latest_start(now, spec.drain_timeout)
+def _notice_missed(machine: Object, close: datetime, now: datetime) -> timedelta | None:
+    """Return the notice that a lent machine needs before a close, if it gets less and so drains too late."""
+    situation = situation_of(machine.decode(truncate=True), now)
+    usual = usual_shutdown(situation.terms, close)
+    if not situation.running or usual.gone is None or now <= usual.unwanted:
+        return None
+    shutdown = foresee(situation, [Window(now, close)], Period(now, FOREVER)).first_shutdown
+    if shutdown is not None and shutdown.drain <= situation.terms.latest_drain_start(usual.gone):
+        return None
+    return close - usual.unwanted

@@ -8,6 +8,7 @@ from typing import Any, Final
 
 from fivespot.api import names
 from fivespot.cli.cluster.kinds import OPTIONAL_KINDS
+from fivespot.cli.cluster.other_names import other_names
 from fivespot.cli.cluster.selection import members_of
 from fivespot.cli.cluster.session import Session
 from fivespot.cli.cluster.targets import read_target, schedule_of
@@ -58,11 +59,13 @@ async def read_live(session: Session, name: str) -> FetchedSchedule:
         objects = await with_dependencies(session, first, obj)
     except ForbiddenError as error:
         raise ConfigError(f"{first.label}: you may not {error.request}, which it depends on; {reported}") from error
-    return FetchedSchedule(
-        [each.decode() for each in objects] + [each.decode(truncate=True) for each in machines],
-        await session.now(),
-        reported,
-    )
+    bodies = [each.decode() for each in objects] + [each.decode(truncate=True) for each in machines]
+    for other in await other_names(session, machines):
+        # Its reclaims count for the server. It was not asked for, and without a schedule it gets no table.
+        body = other.decode(truncate=True)
+        body["spec"].pop("schedule", None)
+        bodies.append(body)
+    return FetchedSchedule(bodies, await session.now(), reported)
 
 
 async def with_dependencies(session: Session, first: ScheduleId, obj: Object) -> list[Object]:

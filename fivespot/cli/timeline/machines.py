@@ -3,24 +3,23 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Mapping, Sequence
-from dataclasses import dataclass
-from datetime import datetime
-from functools import partial
+from dataclasses import dataclass, replace
+from datetime import datetime, timedelta
 from typing import Any, Final, NamedTuple
 
 import click
+from msgspec import structs
 
-from fivespot.api import names
+from fivespot.api import ConditionType, InvalidObject, names, validate_machine
 from fivespot.cli.timeline.formats import length, moment
-from fivespot.contract.reclaim import Reclaim, reclaim_in_force
-from fivespot.controllers.scheduledmachine import read_shortest_grace, read_spec, reported_booking
+from fivespot.contract.reclaim import deciding
+from fivespot.controllers.scheduledmachine import reported_booking
 from fivespot.forecast.forecast import Forecast, Interval, Period
-from fivespot.forecast.lending import Lending, ShutdownTerms, around_bookings, lendings
+from fivespot.forecast.lending import Lending, Window, foresee, ruling_of
 from fivespot.forecast.schedules import Schedule
-from fivespot.lending.bookings import list_reclaims
-from fivespot.lending.controls import Want
-from fivespot.lending.health import health_of
-from fivespot.lending.pause import Pause, read_pause
+from fivespot.forecast.situation import Situation, situation_of
+from fivespot.lending.controls import HOLD, Want
+from fivespot.lending.servers import server_of
 from fivespot.lending.status import Status, text_at, value_at
 from fivespot.providers.references import section
 from fivespot.runtime import ConfigError
@@ -34,33 +33,17 @@ _COLUMN: Final = 25
 _TIMEOUTS: Final = ("spec.handback", "spec.gracefulShutdownTimeout", "spec.nodeDrainTimeout")
 
 
-class _Booked(NamedTuple):
-    start: datetime
-    until: datetime | None
-    words: str
+class _Group(NamedTuple):
+    """What machines have in common that are shown as one.
 
-
-@dataclass(frozen=True, slots=True)
-class _Situation:
-    """All that sets a machine's timeline apart from those of others on its schedule.
-
-    :param away: the reclaim or the hold in force that lasts longer.
-    :param off: the field that keeps it down.
-    :param set_name: the set that it is a member of.
-    :param up: a hold keeps it up.
-    :param going: the lending whose drain has begun ahead of its close.
-    :param skipped: its hand-back is due, and it had no machine to hand back.
-    :param bookings: of its server, in force or still to come, by their starts.
+    :param note: what keeps them from following their schedule.
+    :param skipped: their hand-back is due, and they had no Machine to hand back.
     """
 
-    terms: ShutdownTerms
-    away: Reclaim | Pause | None
-    off: str
-    set_name: str = ""
-    up: bool = False
-    going: Lending | None = None
-    skipped: bool = False
-    bookings: tuple[_Booked, ...] = ()
+    situation: Situation
+    set_name: str
+    note: str
+    skipped: bool
 
 
 @dataclass(frozen=True, slots=True)
@@ -68,20 +51,19 @@ class MachineTimeline:
     """The windows of a period, for machines that behave alike."""
 
     names: Sequence[str]
-    situation: _Situation
+    group: _Group
     lendings: Sequence[Lending]
 
     @property
     def note(self) -> str:
         """What keeps the machines from following their schedule."""
-        causes = [str(self.situation.away or ""), *(each.words for each in self.situation.bookings)]
-        return self.situation.off or "; ".join(dict.fromkeys(filter(None, causes)))
+        return self.group.note
 
     @property
     def label(self) -> str:
         """The machines, by their names or their set."""
         more = f" and {len(self.names) - _NAMED} more" if len(self.names) > _NAMED else ""
-        owner = self.situation.set_name
+        owner = self.group.set_name
         kind = f"{names.SET_KIND} {owner}, {count(len(self.names), 'host')}:" if owner else names.KIND
         return f"{kind} {', '.join(self.names[:_NAMED])}{more}"
 
@@ -94,7 +76,7 @@ class MachineTimeline:
             down = each.shutdown
             lent.append(Interval(each.start or period.start, down.drain if down else period.end, None))
             if down is not None:
-                going.append(Interval(down.drain, down.gone or down.drain + self.situation.terms.drain, None))
+                going.append(Interval(down.drain, down.gone or down.drain + self.group.situation.terms.drain, None))
         return [each for each in lent if each.start < each.end], going
 
     def to_json(self) -> dict[str, Any]:
@@ -103,16 +85,14 @@ class MachineTimeline:
     def lines(self, zone: Zone) -> Iterator[str]:
         """Yield the text, with styles for a terminal."""
         title = click.style(self.label, bold=True)
-        if (handback := self.situation.terms.handback) is not None:
+        if (handback := self.group.situation.terms.handback) is not None:
             title += f": gone {f'{length(handback.deadline)} after' if handback.deadline else 'at'} the close"
         yield title
         if self.note:
             yield click.style(f"{self.note[0].upper()}{self.note[1:]}", fg="yellow")
         if self.lendings:
-            yield click.style(
-                _cells("Wanted from", "Drain begins", "Gone by" if handback or self.situation.bookings else ""),
-                dim=True,
-            )
+            has_deadline = handback or any(each.shutdown and each.shutdown.gone for each in self.lendings)
+            yield click.style(_cells("Wanted from", "Drain begins", "Gone by" if has_deadline else ""), dim=True)
         for lending in self.lendings[:_ROWS]:
             yield _row(lending, zone)
         if len(self.lendings) > _ROWS:
@@ -127,106 +107,131 @@ def machine_timelines(
     now: datetime,
     open_before: Callable[[datetime], bool],
 ) -> list[MachineTimeline]:
-    """Return the timelines of the objects that follow a schedule and have a deadline, a reclaim or a set.
+    """Return the timelines of the objects that follow a schedule and have a deadline or a set, or are taken back.
 
     :param open_before: whether the window in which the period begins had opened before an instant.
     :raises ConfigError: a deadline is invalid.
     """
-    alike: dict[_Situation, list[str]] = {}
-    for body in objects:
-        if _follows(body, schedule) and (situation := _situation(body, now)) is not None:
-            alike.setdefault(situation, []).append(text_at(body, "metadata", "name"))
-    found = []
-    for situation, members in alike.items():
-        away = situation.away
-        until = away.until if away else None
-        if isinstance(away, Reclaim) and away.until_opening:
-            openings = (interval.start for interval in forecast.intervals(period))
-            until = next((at for at in openings if at > max(now, period.start)), None)
-        never = situation.off or (away is not None and until is None)
-        missed = partial(_missed, now if situation.skipped else None, period.start, open_before)
-        windows = (
-            []
-            if never
-            else lendings(
-                situation.terms,
-                forecast,
-                period,
-                not_before=until,
-                up=situation.up,
-                going=situation.going,
-                missed=missed,
-            )
-        )
-        booked = [(each.start, each.until) for each in situation.bookings]
-        windows = list(around_bookings(windows, situation.terms, booked, period))
-        found.append(MachineTimeline(members, situation, windows))
-    return found
+    machines = [(body, situation_of(body, now)) for body in objects if _is_machine(body)]
+    blocking: dict[tuple[str, str], dict[str, Situation]] = {}
+    for body, situation in machines:
+        if situation.affects_other_names(now) and (server := server_of(section(body, "spec"))):
+            for key in server.keys:
+                blocking.setdefault((_namespace(body), key), {})[_name(body)] = situation
+
+    groups: dict[_Group, list[str]] = {}
+    for body, situation in machines:
+        if not _follows(body, schedule):
+            continue
+        others: dict[str, Situation] = {}
+        server = server_of(section(body, "spec"))
+        for key in server.searches if server else ():
+            others |= blocking.get((_namespace(body), key), {})
+        others.pop(_name(body), None)
+        if (group := _group_of(body, situation.beside(others), period, now)) is not None:
+            groups.setdefault(group, []).append(_name(body))
+    if not groups:
+        return []
+
+    intervals = forecast.intervals(period)
+    announced = {verdict.until for _, verdict in forecast.verdicts if verdict.active}
+    windows = [Window(each.start, each.whole_end, each.whole_end in announced) for each in intervals]
+    return [
+        MachineTimeline(members, group, _lendings(group, windows, period, now, open_before))
+        for group, members in groups.items()
+    ]
 
 
-def _missed(
-    skipped: datetime | None,
-    start: datetime,
-    open_before: Callable[[datetime], bool],
-    unwanted: datetime,
-    close: datetime,
-) -> bool:
-    """Whether a window had no machine: status shows none at ``skipped``, or it opened too late before the period."""
-    return (skipped is not None and unwanted <= skipped < close) or (unwanted <= start and not open_before(unwanted))
+def _lendings(
+    group: _Group, windows: list[Window], period: Period, now: datetime, open_before: Callable[[datetime], bool]
+) -> list[Lending]:
+    situation = group.situation
+    first = windows[0] if windows else None
+    if first and first.close and first.opens <= period.start and not (situation.early_drain or situation.running):
+        # The period may begin during a hand-back. To show that lending, the forecast has to begin before it was due.
+        due = situation.terms.unwanted_for_close(first.close)
+        if due <= period.start and open_before(due):
+            period = Period(due - timedelta(seconds=1), period.end)
+            windows = [first._replace(opens=period.start), *windows[1:]]
+
+    def was_skipped(lending: Lending) -> bool:
+        if not group.skipped or lending.shutdown is None or lending.close is None:
+            return False
+        return lending.shutdown.unwanted <= now < lending.close
+
+    lendings = foresee(situation, windows, period, now=now).lendings
+    return [replace(lending, too_short=True) if was_skipped(lending) else lending for lending in lendings]
+
+
+def _name(body: Mapping[str, Any]) -> str:
+    return text_at(body, "metadata", "name")
+
+
+def _namespace(body: Mapping[str, Any]) -> str:
+    return text_at(body, "metadata", "namespace")
+
+
+def _is_machine(body: Mapping[str, Any]) -> bool:
+    return (group_of(text_at(body, "apiVersion")), body["kind"]) == (names.GROUP, names.KIND)
 
 
 def _follows(body: Mapping[str, Any], schedule: Schedule) -> bool:
-    reference, namespace = value_at(body, "spec", "schedule"), text_at(body, "metadata", "namespace")
-    return (
-        (group_of(text_at(body, "apiVersion")), body["kind"]) == (names.GROUP, names.KIND)
-        and (text_at(reference, "kind"), text_at(reference, "name")) == (schedule.kind, schedule.name)
-        and (namespace == schedule.namespace or "" in (namespace, schedule.namespace))
-    )
+    reference = value_at(body, "spec", "schedule")
+    same_namespace = _namespace(body) == schedule.namespace or "" in (_namespace(body), schedule.namespace)
+    return same_namespace and (text_at(reference, "kind"), text_at(reference, "name")) == (schedule.kind, schedule.name)
 
 
-def _situation(body: Mapping[str, Any], now: datetime) -> _Situation | None:
-    written = section(section(body, "metadata"), "annotations")
-    annotations = {name: value for name, value in written.items() if isinstance(value, str)}
-    reclaim, pause = reclaim_in_force(annotations, now), read_pause(annotations)
-    owner = text_at(body, "metadata", "labels", names.LABEL_SET)
-    bookings = _bookings(annotations, section(body, "status"), now)
-    if reclaim is None and not bookings and not owner and value_at(body, "spec", "handback") is None:
-        return None
-    spec = read_spec(body)
-    if problems := [each for each in spec.problems if each.startswith(_TIMEOUTS)]:
-        raise ConfigError(f"{names.KIND}/{text_at(body, 'metadata', 'name')}: {'; '.join(problems)}")
+def _group_of(body: Mapping[str, Any], situation: Situation, period: Period, now: datetime) -> _Group | None:
+    """Return None for a machine that simply follows its schedule, whose own table then says everything."""
     status = Status(body.get("status"))
-    terms = ShutdownTerms(spec.grace, spec.drain_timeout, read_shortest_grace(status.raw), spec.handback)
-    off = "down while spec.killSwitch is on" if spec.kill_switch else ""
-    off = off or ("" if spec.enabled else "down while spec.enabled is false")
-    claims = [each for each in (reclaim, pause) if each is not None and each.in_force(now)]
-    away = max(claims, key=lambda each: (each.until is None, each.until or now), default=None)
-    up = claims == [pause] and health_of(status, value_at(body, "metadata", "generation")).lent
-    skipped = status.decided_by == Want.HANDING_BACK and status.handback_close is None
-    return _Situation(terms, away, off, owner, up, _going(terms, status, now), skipped, bookings)
-
-
-def _bookings(annotations: Mapping[str, str], status: Mapping[str, Any], now: datetime) -> tuple[_Booked, ...]:
-    """Return a machine's own bookings, and the first under another name of its server."""
-    found = [_Booked(each.start, each.until, str(each)) for each in list_reclaims(annotations, now) if each.start]
-    if (other := reported_booking({}, status, now)) is not None:
-        found.append(_Booked(other.start, other.until, str(other)))
-    return tuple(sorted(found, key=lambda each: each.start))
-
-
-def _going(terms: ShutdownTerms, status: Status, now: datetime) -> Lending | None:
-    start, close = status.handback_start, status.handback_close
-    if start is None or close is None or not start <= now < close:
+    set_name = text_at(body, "metadata", "labels", names.LABEL_SET)
+    note = "; ".join(dict.fromkeys(_notes(situation, status, now)))
+    if not (note or set_name or situation.other_names) and value_at(body, "spec", "handback") is None:
         return None
-    planned = terms.shutdown(close, held=start)
-    # An earlier drain had another cause, such as a reclaim, and keeps nothing down until the close.
-    return Lending(None, close, planned) if planned.unwanted <= start else None
+    if problems := _invalid_timeouts(body):
+        raise ConfigError(f"{names.KIND}/{_name(body)}: {'; '.join(problems)}")
+
+    # The present state of the Machine says nothing about a period that begins at another time, unless it is frozen.
+    begins_now = abs(period.start - now) < timedelta(minutes=1)
+    frozen = ruling_of(situation, max(now, period.start)).freezes
+    if not frozen and not (begins_now and situation.unwanted_since):
+        situation = structs.replace(situation, running=False, unwanted_since=None, grace_end=None, last_close=None)
+    skipped = status.decided_by == Want.HANDING_BACK and status.handback_close is None
+    return _Group(situation, set_name, note, skipped)
+
+
+def _invalid_timeouts(body: Mapping[str, Any]) -> list[str]:
+    try:
+        validate_machine(body)
+    except InvalidObject as error:
+        return [str(problem) for problem in error.problems if problem.field.startswith(_TIMEOUTS)]
+    return []
+
+
+def _notes(situation: Situation, status: Status, now: datetime) -> Iterator[str]:
+    """Describe the controls that outrank the schedule, and the bookings to come."""
+    own = situation.own
+    ruling = ruling_of(situation, now)
+    yield from (f"stays as it is during {freeze.name}" for freeze in ruling.freezes if freeze is not HOLD)
+    if ruling.want is Want.RECLAIMED:
+        yield str(deciding(own.reclaims, now))
+    elif ruling.want is Want.TAKEN_BACK and status.decided_by == Want.TAKEN_BACK:
+        yield status.condition(ConditionType.SCHEDULED).message
+    elif ruling.want in (Want.KILLED, Want.DISABLED):
+        yield f"down while {ruling.cause.says}"
+    elif not ruling.want.by_schedule and ruling.want is not Want.BOOKED:
+        yield f"down because of {ruling.cause.plain_name}"
+    if own.hold is not None and own.hold.in_force(now):
+        yield str(own.hold)
+    yield from (str(reclaim) for reclaim in own.reclaims if reclaim.start)
+    if (under_other_name := reported_booking({}, status.raw, now)) is not None:
+        yield str(under_other_name)
 
 
 def _row(lending: Lending, zone: Zone) -> str:
     start, shutdown = moment(zone, lending.start) if lending.start else "earlier", lending.shutdown
     if shutdown is None or lending.close is None:
-        return _cells(start, "no close is known")
+        return _cells(start, "no end is known")
     if lending.too_short:
         why = f"not created: too short to hand it back (closes {moment(zone, lending.close)})"
         return click.style(_cells(start, why), fg="yellow")

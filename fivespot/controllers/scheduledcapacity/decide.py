@@ -14,7 +14,13 @@ from fivespot.contract import EffectiveVerdict, Reference, Resolution, effective
 from fivespot.contract.late import READY_TIMEOUT
 from fivespot.contract.provider import strict_instant
 from fivespot.contract.verdict_status import last_verdict
-from fivespot.lending.controls import STOP, Controls, Ruling, Want, rule
+from fivespot.lending.control_inputs import (
+    OwnControls,
+    Surroundings,
+    Switches,
+    ruling_at,
+)
+from fivespot.lending.controls import STOP, Ruling, Want
 from fivespot.runtime import Head, find_condition
 
 from .target import Target, Unusable, target_of
@@ -143,12 +149,8 @@ def refused(plan: Plan, why: Unusable) -> Plan:
 
 
 def _ruling(snapshot: Snapshot, verdict: EffectiveVerdict) -> Ruling:
-    spec = snapshot.spec
-    return rule(
-        Controls(
-            kill_switch=spec.kill_switch, stopped=bool(snapshot.stopped), enabled=spec.enabled, active=verdict.active
-        )
-    )
+    own = OwnControls(switches=Switches(kill_switch=snapshot.spec.kill_switch, enabled=snapshot.spec.enabled))
+    return ruling_at(snapshot.now, own, Surroundings(stopped=bool(snapshot.stopped)), active=verdict.active)
 
 
 def _bounds(spec: ScheduledCapacitySpec, *, up: bool) -> tuple[int, int]:

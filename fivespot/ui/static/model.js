@@ -1,4 +1,4 @@
-// Derives what the views show from the rows: groups and next changes. Pure.
+// Links and groups the rows for the views. Pure. The future of a machine comes from the server, as its forecast.
 // A capacity has the fields of a machine, and is listed with them.
 
 import { machineTroubles, passes, problemOf, rank, scheduleTroubles } from "./problems.js";
@@ -41,8 +41,11 @@ export const compare = new Intl.Collator("en", { numeric: true }).compare;
 export const isActive = (schedule) => schedule.state === "active" || schedule.state === "forced-on";
 export const hasVerdict = (schedule) => schedule.state !== "unresolved" && schedule.state !== "unknown";
 export const isLendable = (row) => row.type === "machine" || row.type === "capacity";
-export const isReclaimed = (machine) => ["Reclaimed", "Booked"].includes(machine.cause) && !machine.paused;
 export const followsSchedule = (machine) => !machine.cause && !machine.held && hasVerdict(machine.parent);
+/** A pause, the stop or a hold keeps it as it is, and no end is known. */
+export const isFrozen = (machine) => machine.paused && !machine.held_until;
+/** Its forecast has arrived, and its controller does not hold an old verdict of the schedule. */
+export const isForeseen = (machine) => Boolean(machine.future) && (machine.paused || !machine.held);
 export const canStart = (machine) => !machine.disabled && !problemOf(machine, "unlaunchable");
 
 export function status({ problem, state, reason, pinned }) {
@@ -51,10 +54,11 @@ export function status({ problem, state, reason, pinned }) {
   return { tone: state, label: (state === "down" && pinned) || LABELS[state] };
 }
 
-/** Link machines, schedules and outlooks, and sort them. Returns the schedules, each with its machines. */
+/** Link machines, schedules, outlooks and forecasts, and sort them. Returns the schedules, each with its machines. */
 export function link(rows) {
   const schedules = new Map();
   for (const row of rows.values()) {
+    if (row.type === "forecast") row.coming ??= row.lendings.map(readLending);
     if (row.type === "schedule")
       schedules.set(row.id, { ...row, outlook: rows.get(`${row.id}/outlook`), machines: [] });
   }
@@ -63,11 +67,18 @@ export function link(rows) {
     const id = `${row.namespace}/${row.schedule}`;
     if (!schedules.has(id)) schedules.set(id, placeholder(id));
     row.parent = schedules.get(id);
+    row.future = rows.get(row.forecast);
     row.parent.machines.push(row);
   }
   linkServers([...rows.values()].filter(isLendable));
   for (const schedule of schedules.values()) schedule.machines.sort((a, b) => compare(a.name, b.name));
   return [...schedules.values()].sort((a, b) => compare(a.namespace, b.namespace) || compare(a.name, b.name));
+}
+
+/** An entry of a forecast (RowForecast in views/rows/model.py). It is `used` unless its window is too short. */
+function readLending([start, close, unwanted, drain, gone, promised]) {
+  const down = drain ? { unwanted, drain, gone, promised: Boolean(promised) } : null;
+  return { start: start ?? -Infinity, close: close ?? Infinity, down, used: Boolean(down) || !close };
 }
 
 /** Set `otherNames` of each machine that has owners: the rows that name the same server. */
@@ -107,9 +118,19 @@ export function assess(schedules, now) {
 }
 
 /** When a machine comes or goes next: {at, up}; null if that is not known. */
-export function nextChange(machine, now) {
-  const change = machineChange(machine, machine.parent, now);
-  return change?.up && !canStart(machine) ? null : change;
+function nextChange(machine, now) {
+  if (machine.state === "error" || isFrozen(machine)) return null;
+  const inGrace = machine.state === "grace" && machine.cleanup > now;
+  if (!isForeseen(machine)) return inGrace && !machine.paused ? { at: machine.cleanup, up: false } : null;
+  for (const { start, down, used } of machine.future.coming) {
+    if (!used) continue;
+    if (start > now) return canStart(machine) ? { at: start, up: true } : null;
+    // The grace period ends without a drain if the machine is wanted again by then.
+    if (inGrace && down?.unwanted > now) return null;
+    const goes = inGrace || machine.paused ? down?.drain : down?.unwanted;
+    if (goes > now) return { at: goes, up: false };
+  }
+  return null;
 }
 
 function scheduleChange(schedule, now) {
@@ -120,87 +141,9 @@ function scheduleChange(schedule, now) {
   return at > now ? { at, up } : null;
 }
 
-/** The way down for a close: when the machine is no longer wanted, when its drain begins, and when it is gone. */
-export function shutdown(machine, close) {
-  const [unwanted, drain, gone] = machine.handback ?? [0, machine.grace, machine.grace + machine.drain];
-  const planned = { unwanted: close + unwanted, drain: close + drain, gone: close + gone };
-  if (close !== machine.handback_close) return planned;
-  return { ...planned, drain: machine.handback_start ?? planned.drain, gone: machine.handback_deadline ?? planned.gone };
-}
-
-/** When a machine's reclaim ends; Infinity if that is not known. */
-export function reclaimEnd(machine, windows, now) {
-  const end = machine.reclaim_end;
-  return (end === "opening" ? windows.find(([opens]) => opens > now)?.[0] : end) ?? Infinity;
-}
-
-/** The close for which the drain has begun. The machine stays down until then, even if the schedule has moved it. */
-function goneUntil({ handback, handback_start: start, handback_close: close }, now) {
-  // An earlier drain had another cause, such as a reclaim.
-  return handback && close + handback[0] <= start && start <= now && now < close ? close : null;
-}
-
 /** The reclaims that are in force or booked, in the order of their starts. One that has no start is in force. */
 export const reclaimsAhead = ({ reclaims = [] }, now) =>
   reclaims.filter(({ until }) => !(until <= now)).sort((a, b) => (a.start ?? now) - (b.start ?? now));
-
-/** The parts of the coming windows that reclaims or a hand-back under way leave; `used` unless one is too short. */
-export function lendings(machine, windows, end, now) {
-  const reclaimed = machine.reclaim ? reclaimEnd(machine, windows, now) : -Infinity;
-  const earliest = Math.max(reclaimed, goneUntil(machine, now) ?? -Infinity);
-  const reclaims = reclaimsAhead(machine, now);
-  return windows
-    .filter(([, to]) => to > Math.max(now, earliest))
-    .flatMap(([opens, close]) => {
-      const down = close < end || close === machine.parent.next ? shutdown(machine, close) : null;
-      const found = [];
-      let start = Math.max(opens, earliest);
-      for (const { start: booked = now, until = Infinity } of reclaims) {
-        const unwanted = booked - (machine.booking_lead ?? 0);
-        if (unwanted >= (down?.unwanted ?? close)) break;
-        if (unwanted > Math.max(start, now)) {
-          found.push({ start, close: booked, down: { unwanted, drain: unwanted, gone: booked }, used: true });
-        }
-        start = Math.max(start, until);
-      }
-      if (start >= close) return found;
-      // The outlook cuts off the opening of the present window, but status has a close only if a machine was lent.
-      const due = start <= now && down?.unwanted <= now;
-      const used = due ? Boolean(machine.handback_close) : !down || start < down.unwanted;
-      return [...found, { start, close, down, used }];
-    });
-}
-
-function machineChange(machine, schedule, now) {
-  if (machine.state === "error" || machine.paused) return null;
-  const scheduled = scheduledChange(machine, schedule, now);
-  if (machine.state === "grace" && machine.cleanup > now) {
-    return scheduled?.at < machine.cleanup ? null : { at: machine.cleanup, up: false };
-  }
-  return scheduled;
-}
-
-function scheduledChange(machine, { change, outlook }, now) {
-  if (!followsSchedule(machine) && !(isReclaimed(machine) && outlook)) return null;
-  if (reclaimsAhead(machine, now).length) return changeWithReclaims(machine, outlook, now);
-  if (!machine.handback && !machine.reclaim) return change;
-  const away = machine.reclaim || goneUntil(machine, now);
-  const stops = !away && change && !change.up && shutdown(machine, change.at).unwanted;
-  if (stops > now) return { at: stops, up: false };
-  if (!outlook?.end) return change?.up ? change : null;
-  const next = lendings(machine, outlook.windows, outlook.end, now).find(({ start, used }) => used && start > now);
-  return next ? { at: next.start, up: true } : null;
-}
-
-function changeWithReclaims(machine, outlook, now) {
-  const edges = lendings(machine, outlook?.windows ?? [], outlook?.end, now)
-    .filter(({ used }) => used)
-    .flatMap(({ start, down }) => [
-      { at: start, up: true },
-      { at: down?.unwanted, up: false },
-    ]);
-  return edges.find(({ at }) => at > now) ?? null;
-}
 
 /** The schedules and machines that pass the filters, as [{schedule, machines}]: trouble first, the unused last. */
 export function filtered(schedules, { q = "", namespace, cluster, phase, problem }) {

@@ -1,6 +1,6 @@
 // Turns a row into the segments of its timeline: {start, end, look, label, planned}. Later ones lie on top. Pure.
 
-import { canStart, followsSchedule, hasVerdict, isActive, isReclaimed, LABELS, lendings, reclaimEnd, reclaimsAhead } from "./model.js";
+import { canStart, hasVerdict, isActive, isForeseen, isFrozen, LABELS, reclaimsAhead } from "./model.js";
 import { recorded } from "./past.js";
 
 const HANDBACK = "Drain and removal, until the deadline";
@@ -45,40 +45,50 @@ function scheduleFuture(schedule, now) {
   ];
 }
 
+const unknownFrom = (start, why) => segment(start, Infinity, "unknown", `Unknown: ${why}`);
+
 function machineFuture(machine, now) {
-  const { state, drain, cleanup } = machine;
-  const unknown = (from, why) => segment(from, Infinity, "unknown", `Unknown: ${why}`);
-  if (state === "error") return [unknown(now, "the machine is in error")];
-  if (machine.paused) return [unknown(now, "the machine is paused")];
-  // A window that opens during the grace period cancels the shutdown.
-  const wayDown = (down, reopens = Infinity, label = "Drain, at the longest") => [
-    segment(down.unwanted, Math.min(down.drain, reopens), "grace", "Grace period"),
-    ...(reopens > down.drain ? [segment(down.drain, down.gone, "draining", label)] : []),
-  ];
-  const reclaimed = isReclaimed(machine);
-  const follows = followsSchedule(machine) || (reclaimed && hasVerdict(machine.parent));
-  const { windows, end, beyond } = foresight(machine.parent, now);
+  if (machine.state === "error") return [unknownFrom(now, "the machine is in error")];
+  if (isFrozen(machine)) return [unknownFrom(now, "the machine is paused")];
+  const { end, beyond } = foresight(machine.parent, now);
+  const reported = [...keptByOwner(machine, now), ...reportedShutdown(machine, now)];
+  if (!isForeseen(machine)) {
+    if (machine.cause) return reported;
+    const why = hasVerdict(machine.parent) ? "not computed yet" : beyond;
+    return [unknownFrom(now, machine.held ? "the last verdict is held" : why), ...reported];
+  }
   const possible = ({ start }) => canStart(machine) || (start <= now && !machine.back);
-  const all = follows ? lendings(machine, windows, end, now).filter(possible) : [];
-  const coming = all.filter(({ used }) => used);
-  const found = machine.reclaim ? [segment(now, reclaimEnd(machine, windows, now), "down", LABELS.reclaimed)] : [];
+  const lendings = machine.future.coming.filter(possible).flatMap((each) => lendingSegments(machine, each, end, now));
+  const staysDown = machine.cause && !machine.future.released;
+  return [...(staysDown ? [] : [unknownFrom(end, beyond)]), ...reported, ...lendings];
+}
+
+function keptByOwner(machine, now) {
+  const until = machine.reclaim_end === "opening" ? machine.future?.released : machine.reclaim_end;
+  const found = machine.reclaim ? [segment(now, until ?? Infinity, "down", LABELS.reclaimed)] : [];
   for (const { start, until = Infinity, by } of reclaimsAhead(machine, now)) {
     if (start) found.push(segment(start, until, "forced-off", by ? `Booked by ${by}` : "Booked"));
   }
-  const gone = machine.handback_deadline;
-  if (state === "grace") {
-    const reopens = coming.find(({ start }) => start > now)?.start;
-    found.push(...wayDown({ unwanted: now, drain: cleanup, gone: gone ?? cleanup + drain }, reopens, gone && HANDBACK));
-  } else if (state === "draining" && gone) found.push(segment(now, gone, "draining", HANDBACK));
-  if (machine.cause && !follows) return found;
-  if (!follows) return [unknown(now, machine.held ? "the last verdict is held" : beyond), ...found];
-  found.unshift(unknown(end, beyond));
-  for (const { start, close, used } of all) {
-    if (!used) found.push(segment(start, close, "down", "Not created: too short to hand it back"));
-  }
-  coming.forEach(({ start, close, down }, index) => {
-    found.push(segment(start, down?.unwanted ?? close, "up"));
-    if (down?.unwanted > now) found.push(...wayDown(down, coming[index + 1]?.start, machine.handback && HANDBACK));
-  });
   return found;
+}
+
+/** What status says of a shutdown that no forecast covers: the Machine is deleted already, or there is no forecast. */
+function reportedShutdown(machine, now) {
+  const { state, cleanup, handback_deadline: deadline } = machine;
+  if (state === "draining" && deadline) return [segment(now, deadline, "draining", HANDBACK)];
+  if (state !== "grace" || isForeseen(machine)) return [];
+  return shutdownSegments({ unwanted: now, drain: cleanup, gone: deadline ?? cleanup + machine.drain, promised: deadline });
+}
+
+function lendingSegments(machine, { start, close, down, used }, knownUntil, now) {
+  if (!used) return [segment(start, close, "down", "Not created: too short to hand it back")];
+  if (!down) return [segment(start, knownUntil, "up")];
+  return down.drain < now ? [] : [segment(start, down.unwanted, "up"), ...shutdownSegments(down, machine.held_until)];
+}
+
+function shutdownSegments({ unwanted, drain, gone, promised }, heldUntil) {
+  return [
+    segment(unwanted, drain, "grace", drain === heldUntil ? "Kept by a hold" : "Grace period"),
+    segment(drain, gone, "draining", promised ? HANDBACK : "Drain, at the longest"),
+  ];
 }

@@ -1,6 +1,6 @@
 // What an owner is told of a server, and the times that their choices stand for. Pure.
 
-import { followsSchedule, isActive, isReclaimed, lendings, nextChange, reclaimsAhead, shutdown } from "./model.js";
+import { isForeseen, isFrozen, reclaimsAhead } from "./model.js";
 import { problemOf } from "./problems.js";
 import { foresight } from "./segments.js";
 import { DAY, HOUR } from "./time.js";
@@ -27,7 +27,7 @@ function namesOf(server, now) {
 /** The row under whose name the cluster has the server, or is about to; its own if it is back under every name. */
 export function holder(server, now) {
   const names = namesOf(server, now);
-  const away = names.filter(({ back }) => !back);
+  const away = names.filter(({ back, state }) => !back && state !== "down");
   const wanted = away.filter((each) => each.wanted);
   return [...wanted, ...away].find(({ lent }) => lent) ?? wanted[0] ?? away[0] ?? names[0];
 }
@@ -41,11 +41,17 @@ function enabledNames(server, now) {
 
 const openTimes = (server, now) => enabledNames(server, now).flatMap(({ parent }) => foresight(parent, now).windows);
 
-/** The coming times in which a server is lent, and how far they are known. */
+/** Whether the people who run the cluster keep a name from being lent, with no end. */
+const isTurnedOff = (name) =>
+  name.disabled || isFrozen(name) || Boolean(name.cause && !["Reclaimed", "Booked"].includes(name.cause));
+
+/** The coming times in which a server may be lent, and how far they are known. */
 function coming(server, now) {
   const found = enabledNames(server, now).map((name) => {
     const { windows, end } = foresight(name.parent, now);
-    return { times: lendings(name, windows, end, now).filter(({ used }) => used), end };
+    if (isForeseen(name) && !isTurnedOff(name)) return { times: name.future.coming.filter(({ used }) => used), end };
+    // Lending can be turned on again at any time, so every window of the schedule is worth booking.
+    return { times: windows.map(([start, close]) => ({ start, close })), end };
   });
   return { times: found.flatMap(({ times }) => times), end: Math.min(...found.map(({ end }) => end)) };
 }
@@ -55,30 +61,20 @@ function dueBack(server, now) {
   if (server.handback_deadline) return { at: server.handback_deadline, promised: true };
   if (server.state === "grace") return { at: server.cleanup + server.drain };
   if (!server.wanted) return server.since ? { at: server.since + server.drain } : null;
-  const { parent } = server;
-  const close = followsSchedule(server) && isActive(parent) && parent.change?.at;
-  const booked = reclaimsAhead(server, now).find(({ start }) => start > now)?.start;
-  const ends = [
-    close && { at: shutdown(server, close).gone, promised: Boolean(server.handback) },
-    booked && { at: booked, promised: true },
-  ];
-  return ends.filter(Boolean).sort((a, b) => a.at - b.at)[0] ?? null;
-}
-
-/** A hold with an end keeps a server that is back just as a reclaim does. */
-function holdAsReclaim(row) {
-  if (!row.held_until) return row;
-  return { ...row, paused: false, held: false, reclaims: [...(row.reclaims ?? []), { until: row.held_until }] };
+  const lendings = isForeseen(server) ? server.future.coming : [];
+  const present = lendings.findLast(({ start, used }) => used && start <= now);
+  if (present?.down) return { at: present.down.gone, promised: present.down.promised };
+  return server.due_back ? { at: server.due_back, promised: true } : null;
 }
 
 function nextLending(server, { zone, now }) {
-  const names = namesOf(server, now).map(holdAsReclaim);
+  const names = namesOf(server, now);
   if (reclaimsAhead(names[0], now).some(({ start = now, until }) => start <= now && !until)) {
     return "It is not lent for as long as it is kept.";
   }
-  const lending = names.filter((each) => !each.disabled && !each.paused && (!each.cause || isReclaimed(each)));
+  const lending = names.filter((each) => !isTurnedOff(each));
   if (!lending.length) return "Lending is turned off for the time being.";
-  const changes = lending.map((each) => nextChange(each, now));
+  const changes = lending.map(({ change }) => change);
   if (!changes.every((change) => change?.up)) return "It is not known when it will be lent next.";
   return `It will be lent again ${zone.plainly(Math.min(...changes.map(({ at }) => at)), now, "at")}.`;
 }

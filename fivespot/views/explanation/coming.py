@@ -1,17 +1,22 @@
-"""What happens next to a machine, as far as its plan, its status and the announcement of its schedule tell."""
+"""Puts in words what happens next to a machine: the timers of its plan, and its forecast as far as statuses tell."""
 
 from __future__ import annotations
 
 from collections.abc import Iterator
 from dataclasses import dataclass
-from datetime import UTC, datetime, timedelta
+from datetime import datetime
 
 from fivespot.api import Phase, Reason
 from fivespot.api.names import ProviderReason
 from fivespot.contract import Resolved, Unresolved
-from fivespot.contract.handback import announced_close
 from fivespot.controllers.scheduledmachine import Snapshot, deletion_limit, grace_period
-from fivespot.lending.bookings import list_reclaims, reclaimed_until
+from fivespot.forecast.forecast import Period
+from fivespot.forecast.lending import (
+    FOREVER,
+    MachineForecast,
+    announced_windows,
+    foresee,
+)
 from fivespot.lending.controls import Want
 from fivespot.views.explanation.judge import Evaluated
 
@@ -26,23 +31,24 @@ class Next:
 
 def coming(evaluated: Evaluated) -> list[Next]:
     """Return the coming events."""
-    snapshot, plan = evaluated.snapshot, evaluated.plan
+    snapshot = evaluated.snapshot
+    plan = evaluated.plan
+    windows = announced_windows(snapshot.now, evaluated.announced, active=plan.verdict.active)
+    forecast = foresee(evaluated.situation, windows, Period(snapshot.now, FOREVER))
     found = []
     if snapshot.own_pause is not None and snapshot.own_pause.until is not None:
         found.append(Next(snapshot.own_pause.until, "the hold ends"))
-    # Nothing is created or deleted during a pause or the administrator's stop.
-    if not (plan.paused or plan.stopped) or plan.want is Want.KILLED:
+    if not forecast.ruling(snapshot.now).freezes:
         found += _by_the_plan(evaluated)
-        if plan.want.by_schedule and not snapshot.head.deleting:
-            found += _by_the_schedule(evaluated)
-    if more := [
-        *_by_the_deadline(evaluated),
-        *_after_an_extension(evaluated),
-        *_by_the_booking(evaluated),
-        *_by_the_reclaim(evaluated),
-    ]:
-        return sorted([*found, *more], key=lambda each: each.at or snapshot.now)
-    return found
+        if plan.want.by_schedule:
+            found += _by_the_schedule(evaluated, forecast)
+
+    dated = list(_by_the_deadline(evaluated))
+    if not snapshot.head.deleting:
+        dated += _after_an_extension(evaluated, forecast)
+        dated += _by_the_booking(snapshot, forecast)
+        dated += _by_the_reclaim(evaluated, forecast)
+    return sorted([*found, *dated], key=lambda event: event.at or snapshot.now) if dated else found
 
 
 def _by_the_plan(evaluated: Evaluated) -> Iterator[Next]:
@@ -63,20 +69,19 @@ def _by_the_plan(evaluated: Evaluated) -> Iterator[Next]:
         yield Next(plan.wake, "it has been ready for long enough: the replacement back-off is reset")
 
 
-def _by_the_schedule(evaluated: Evaluated) -> Iterator[Next]:
-    snapshot, plan, resolution = evaluated.snapshot, evaluated.plan, evaluated.snapshot.world.resolution
+def _by_the_schedule(evaluated: Evaluated, forecast: MachineForecast) -> Iterator[Next]:
+    snapshot = evaluated.snapshot
+    resolution = snapshot.world.resolution
     if isinstance(resolution, Unresolved):
         yield Next(None, "reconciled on every change, and every minute")
-    at, name = evaluated.announced, snapshot.spec.schedule
+    at = evaluated.announced
+    name = snapshot.spec.schedule
     if not isinstance(resolution, Resolved) or at is None or at <= snapshot.now:
         return
     # A freeze that begins closes the schedule, so its name must not be what begins or ends.
     freeze = resolution.display.reason == (ProviderReason.NOT_FROZEN if resolution.active else ProviderReason.FROZEN)
     begins, ends = ("opens", "closes") if freeze else ("begins", "ends")
-    booking = snapshot.booking
-    booked = booking is not None and snapshot.unwanted_for(booking) <= at < (
-        booking.until or datetime.max.replace(tzinfo=UTC)
-    )
+    booked = forecast.kept_by_owner(at)
     if booked and not resolution.active:
         yield Next(at, f"{name} {begins}: the machine stays down for a booking")
     elif resolution.active and (booked or snapshot.spec.handback is not None):
@@ -85,17 +90,20 @@ def _by_the_schedule(evaluated: Evaluated) -> Iterator[Next]:
         grace, source = grace_period(snapshot)
         kept = f"kept for {int(grace.total_seconds())} s ({source}), then " if grace else ""
         yield Next(at, f"{name} {ends}: the machine is {kept}drained and deleted")
-    elif plan.next_cleanup is not None and at < plan.next_cleanup:
+    elif evaluated.plan.next_cleanup is not None and _still_running(forecast, at):
         yield Next(at, f"{name} {begins} again before the grace period ends: the machine then stays as it is")
     else:
         yield Next(at, f"{name} {begins}: the machine is created{_unless_too_short(snapshot, at)}")
 
 
+def _still_running(forecast: MachineForecast, at: datetime) -> bool:
+    """Whether the present Machine has not been deleted before an instant."""
+    return forecast.first_shutdown is None or at <= forecast.first_shutdown.drain
+
+
 def _unless_too_short(snapshot: Snapshot, opens: datetime) -> str:
     """A status announces one change, so the length of the coming window is not known."""
-    if snapshot.spec.handback is None:
-        return ""
-    needed = opens - snapshot.spec.handback.unwanted_from(opens, snapshot.spec.drain_timeout, snapshot.shortest_grace)
+    needed = opens - snapshot.terms.unwanted_for_close(opens)
     return f", if the window is longer than the {int(needed.total_seconds())} s of its hand-back" if needed else ""
 
 
@@ -111,55 +119,43 @@ def _by_the_deadline(evaluated: Evaluated) -> Iterator[Next]:
         yield Next(deadline, "the machine must be gone (spec.handback.deadline)")
 
 
-def _after_an_extension(evaluated: Evaluated) -> Iterator[Next]:
+def _after_an_extension(evaluated: Evaluated, forecast: MachineForecast) -> Iterator[Next]:
     """B11.5: a machine that went for a close comes back at that close, if the schedule has moved it meanwhile."""
-    snapshot, plan, resolution = evaluated.snapshot, evaluated.plan, evaluated.snapshot.world.resolution
-    close, handback = evaluated.status.handback_close, snapshot.spec.handback
-    if plan.want is not Want.HANDING_BACK or plan.paused or plan.stopped or snapshot.head.deleting:
+    snapshot = evaluated.snapshot
+    close = evaluated.status.handback_close
+    if evaluated.plan.want is not Want.HANDING_BACK or close is None or snapshot.deadline.schedule_silent:
         return
-    if handback is None or close is None or close <= snapshot.now or not isinstance(resolution, Resolved):
-        return
-    moved = announced_close(resolution, snapshot.now)
-    if resolution.until is None or (
-        moved and close < handback.unwanted_from(moved, snapshot.spec.drain_timeout, snapshot.shortest_grace)
-    ):
-        yield Next(
-            close, f"the machine is created again: {snapshot.spec.schedule} moved this close after the drain had begun"
-        )
+    returns = any(lending.start == close and not lending.too_short for lending in forecast.lendings)
+    if returns and isinstance(snapshot.world.resolution, Resolved):
+        why = f"{snapshot.spec.schedule} moved this close after the drain had begun"
+        yield Next(close, f"the machine is created again: {why}")
 
 
-def _by_the_booking(evaluated: Evaluated) -> Iterator[Next]:
-    snapshot, booking = evaluated.snapshot, evaluated.snapshot.booking
-    if booking is None or booking.start <= snapshot.now or snapshot.head.deleting:
+def _by_the_booking(snapshot: Snapshot, forecast: MachineForecast) -> Iterator[Next]:
+    booking = snapshot.booking
+    if booking is None or booking.start <= snapshot.now:
         return
     yield Next(booking.start, f"the server must be back: {'' if booking.on else 'it is '}{booking}")
-    end = _free_again(snapshot, booking.until)
-    if end is not None and (snapshot.reclaim is None or end != _free_again(snapshot, snapshot.reclaim.until)):
+    end = booking.until and forecast.released(booking.until)
+    if end is not None and end != _end_of_reclaim(snapshot, forecast):
         yield Next(end, "the booking ends")
 
 
-def _free_again(snapshot: Snapshot, end: datetime | None) -> datetime | None:
-    """Return the end of a reclaim, or of the last that follows it without time to lend the server in between."""
-    lead = (
-        snapshot.booking.start - snapshot.unwanted_for(snapshot.booking)
-        if snapshot.booking is not None
-        else timedelta()
-    )
-    return end and reclaimed_until(list_reclaims(snapshot.head.annotations, snapshot.now), end, lead)
-
-
-def _by_the_reclaim(evaluated: Evaluated) -> Iterator[Next]:
-    reclaim, cleanup = evaluated.snapshot.reclaim, evaluated.plan.next_cleanup
-    if reclaim is not None and reclaim.until_opening and not evaluated.snapshot.head.deleting:
+def _by_the_reclaim(evaluated: Evaluated, forecast: MachineForecast) -> Iterator[Next]:
+    snapshot = evaluated.snapshot
+    if snapshot.reclaim is not None and snapshot.reclaim.until_opening:
         at = None if evaluated.plan.verdict.active else evaluated.announced
-        yield Next(at, f"{evaluated.snapshot.spec.schedule} opens again: the emergency reclaim ends")
-    if (
-        reclaim is None
-        or (end := _free_again(evaluated.snapshot, reclaim.until)) is None
-        or evaluated.snapshot.head.deleting
-    ):
+        yield Next(at, f"{snapshot.spec.schedule} opens again: the emergency reclaim ends")
+    end = _end_of_reclaim(snapshot, forecast)
+    if end is None:
         return
-    if cleanup is not None and end <= cleanup:
+    if evaluated.plan.next_cleanup is not None and _still_running(forecast, end):
         yield Next(end, "the reclaim ends before the drain begins: a machine that is wanted then never goes")
     else:
         yield Next(end, "the reclaim ends")
+
+
+def _end_of_reclaim(snapshot: Snapshot, forecast: MachineForecast) -> datetime | None:
+    """Return the end of the reclaim in force, or of the last that follows it without time to lend in between."""
+    reclaim = snapshot.reclaim
+    return None if reclaim is None or reclaim.until is None else forecast.released(reclaim.until)

@@ -108,11 +108,10 @@ class Explanation:
 
 def explain(evaluated: Evaluated) -> Explanation:
     """Explain an evaluation."""
-    snapshot, plan = evaluated.snapshot, evaluated.plan
-    ready, scheduled = (
-        _statement(evaluated.status, ConditionType.READY),
-        _statement(evaluated.status, ConditionType.SCHEDULED),
-    )
+    snapshot = evaluated.snapshot
+    plan = evaluated.plan
+    ready = _statement(evaluated.status, ConditionType.READY)
+    decision = _decision(evaluated)
     schedule = _schedule(evaluated)
     doubt = _in_doubt(evaluated)
     health = health_of(evaluated.reported, snapshot.head.generation) if doubt else _health(evaluated)
@@ -122,21 +121,18 @@ def explain(evaluated: Evaluated) -> Explanation:
     settled = Settled.CANNOT_TELL if doubt else Settled.of(health)
     reported = not plan.quiet and not evaluated.unanswered
     message = plan.message if reported else (evaluated.unanswered or _unreadable(snapshot) or plan.why_waiting)
-    machine, late = snapshot.machine, _late(evaluated, health)
+    machine = snapshot.machine
+    late = _late(evaluated, health)
     headline = clean(_headline(evaluated, None if doubt else health, message), _TEXT)
     return Explanation(
         machine=f"{snapshot.head.namespace}/{snapshot.head.name}",
         settled=settled,
         health=health,
         headline=headline,
-        up=None
-        if doubt and plan.want.by_schedule and isinstance(snapshot.world.resolution, Unreadable)
-        else not plan.want.down,
-        decided_by="Deletion" if snapshot.head.deleting else plan.want.value,
-        because="the ScheduledMachine is being deleted" if snapshot.head.deleting else scheduled.message,
-        since=read_instant(snapshot.head.deletion_timestamp)
-        if snapshot.head.deleting
-        else _earlier(scheduled.since, snapshot.now),
+        up=None if _schedule_decides_unread(evaluated) else not plan.want.down,
+        decided_by=decision.reason,
+        because=decision.message,
+        since=decision.since,
         precedence=tuple(_precedence(evaluated, schedule)),
         schedule=schedule,
         phase=plan.phase.value if reported else "",
@@ -157,10 +153,22 @@ def explain(evaluated: Evaluated) -> Explanation:
     )
 
 
+def _decision(evaluated: Evaluated) -> Statement:
+    """Return which control decides, why, and since when. A deletion is named even if another control outranks it."""
+    snapshot = evaluated.snapshot
+    scheduled = _statement(evaluated.status, ConditionType.SCHEDULED)
+    if snapshot.head.deleting:
+        since = read_instant(snapshot.head.deletion_timestamp)
+        return replace(scheduled, reason="Deletion", message=CAUSES[Want.DELETED].says, since=since)
+    return replace(scheduled, reason=evaluated.plan.want.value, since=_earlier(scheduled.since, snapshot.now))
+
+
+def _schedule_decides_unread(evaluated: Evaluated) -> bool:
+    return evaluated.plan.want.by_schedule and isinstance(evaluated.snapshot.world.resolution, Unreadable)
+
+
 def _in_doubt(evaluated: Evaluated) -> bool:
-    snapshot, plan = evaluated.snapshot, evaluated.plan
-    unsure = isinstance(snapshot.world.resolution, Unreadable) and plan.want.by_schedule and not snapshot.head.deleting
-    return bool(evaluated.unanswered) or plan.quiet or unsure
+    return bool(evaluated.unanswered) or evaluated.plan.quiet or _schedule_decides_unread(evaluated)
 
 
 def _health(evaluated: Evaluated) -> Health:
@@ -192,48 +200,50 @@ def _late(evaluated: Evaluated, health: Health) -> Statement | None:
 
 
 def _headline(evaluated: Evaluated, health: Health | None, message: str) -> str:
-    """:param health: None if it cannot be told."""
-    snapshot, plan = evaluated.snapshot, evaluated.plan
+    """Sum the machine up in one sentence. ``health`` is None if it cannot be told."""
+    snapshot = evaluated.snapshot
     name = f"{snapshot.head.namespace}/{snapshot.head.name}"
-    wanted = "down" if plan.want.down else "up"
-    resolution = snapshot.world.resolution
     if health is None:
         return f"cannot tell whether {name} is as wanted: {message or _unreadable(snapshot)}"
     if health.settled and not health.late:
-        state = (
-            f"{wanted}, and its node {snapshot.machine.node} is ready"
-            if snapshot.machine
-            else f"{wanted}, {plan.message}"
-        )
-        if (trouble := health.trouble) is None:
-            return f"{name} is as wanted: {state}"
-        return f"{name} {problem_phrase(trouble.code)}: {trouble.message} (it is {state})"
+        return f"{name} {_settled_phrase(evaluated, health)}"
     if snapshot.head.deleting:
         return f"{name} is being deleted: {message}"
     if (late := health.problem(Code.LATE)) is not None:
         return f"{name} is late ({late.reason}): {late.message}; now: {message}"
-    if plan.want is Want.RECLAIMED:
-        wanted = f"{wanted} ({snapshot.reclaim})"
-    elif snapshot.others.taken_back is not None and plan.want is Want.TAKEN_BACK:
-        wanted = f"{wanted} ({snapshot.others.taken_back.words})"
-    elif plan.want is Want.BOOKED:
-        wanted = f"{wanted} ({snapshot.booking})"
     if (missed := health.problem(Code.OUT_OF_DATE)) is not None:
         return f"{name} is {_where(snapshot)} and out of date: {missed.message}"
+    return f"{name} {_unsettled_phrase(evaluated, message)}"
+
+
+def _settled_phrase(evaluated: Evaluated, health: Health) -> str:
+    machine = evaluated.snapshot.machine
+    wanted = "down" if evaluated.plan.want.down else "up"
+    state = f"{wanted}, and its node {machine.node} is ready" if machine else f"{wanted}, {evaluated.plan.message}"
+    if (trouble := health.trouble) is None:
+        return f"is as wanted: {state}"
+    return f"{problem_phrase(trouble.code)}: {trouble.message} (it is {state})"
+
+
+def _unsettled_phrase(evaluated: Evaluated, message: str) -> str:
+    snapshot = evaluated.snapshot
+    plan = evaluated.plan
+    resolution = snapshot.world.resolution
+    wanted = "down" if plan.want.down else "up"
+    if plan.want in (Want.RECLAIMED, Want.TAKEN_BACK, Want.BOOKED):
+        wanted = f"{wanted} ({evaluated.status.condition(ConditionType.SCHEDULED).message})"
     if plan.stalled:
-        return f"{name} is stuck on the way {wanted}: {message}"
+        return f"is stuck on the way {wanted}: {message}"
     if isinstance(resolution, Unresolved) and plan.want.by_schedule:
         held = f"the last verdict is held ({wanted})" if plan.verdict.known else "there has never been a verdict"
         if plan.want is Want.HANDING_BACK:
             held = "spec.handback keeps to the close that was announced"
-        return f"{name} is {_where(snapshot)}, and its schedule gives no verdict; {held}: {resolution.message}"
+        return f"is {_where(snapshot)}, and its schedule gives no verdict; {held}: {resolution.message}"
     if isinstance(resolution, Unresolved):
-        return f"{name} is {_where(snapshot)} whatever its schedule says, which gives no verdict: {resolution.message}"
+        return f"is {_where(snapshot)} whatever its schedule says, which gives no verdict: {resolution.message}"
     if plan.steps:
-        return (
-            f"{name} is on the way {wanted}: now to {', '.join(describe_step(snapshot, step) for step in plan.steps)}"
-        )
-    return f"{name} is on the way {wanted}: {message}"
+        return f"is on the way {wanted}: now to {', '.join(describe_step(snapshot, step) for step in plan.steps)}"
+    return f"is on the way {wanted}: {message}"
 
 
 def _earlier(instant: datetime | None, now: datetime) -> datetime | None:
@@ -267,10 +277,20 @@ def _schedule(evaluated: Evaluated) -> ScheduleFacts:
 
 def _precedence(evaluated: Evaluated, schedule: ScheduleFacts) -> Iterator[Control]:
     """Yield the controls that are always shown, those that apply, and last the schedule, in the order of the table."""
-    snapshot, want, cluster = evaluated.snapshot, evaluated.plan.want, evaluated.snapshot.world.cluster
-    deleting = snapshot.head.deleting
+    want = evaluated.plan.want
+    deleting = evaluated.snapshot.head.deleting
     if deleting:
         yield Control("deletion of the ScheduledMachine", "asked for", True)
+    shown = _shown_controls(evaluated)
+    yield from (Control(*shown[each], not deleting and each is want) for each in CAUSES if each in shown)
+    yield Control(schedule.name, _schedule_state(evaluated, schedule), want in (Want.ACTIVE, Want.INACTIVE))
+
+
+def _shown_controls(evaluated: Evaluated) -> dict[Want, tuple[str, str]]:
+    """Return the name and the state of each control that gets a line, apart from a deletion and the schedule."""
+    snapshot = evaluated.snapshot
+    want = evaluated.plan.want
+    cluster = snapshot.world.cluster
     state = {Known.NO: "does not exist", Known.UNKNOWN: "not read", Known.YES: "exists"}[cluster.exists]
     state = "is being deleted" if cluster.deleting else "is paused" if cluster.paused else state
     shown = {
@@ -286,21 +306,19 @@ def _precedence(evaluated: Evaluated, schedule: ScheduleFacts) -> Iterator[Contr
         shown[Want.BOOKED] = "a booking", str(snapshot.booking).removeprefix("booked ")
     if want is Want.HANDING_BACK:
         shown[want] = "spec.handback", "no more time before the close"
-    follows = want in (Want.ACTIVE, Want.INACTIVE)
-    if not follows and want is not Want.DELETED:
-        shown.setdefault(
-            want, (CAUSES[want].name.replace("`", ""), evaluated.status.condition(ConditionType.SCHEDULED).message)
-        )
-    yield from (Control(*shown[each], not deleting and each is want) for each in CAUSES if each in shown)
+    if not want.by_schedule and want is not Want.DELETED:
+        shown.setdefault(want, (CAUSES[want].plain_name, evaluated.status.condition(ConditionType.SCHEDULED).message))
+    return shown
+
+
+def _schedule_state(evaluated: Evaluated, schedule: ScheduleFacts) -> str:
     if schedule.resolved:
-        state = verdict_word(schedule.active, schedule.reason, "not active")
-    elif schedule.resolved is None:
-        state = "not read"
-    elif evaluated.plan.verdict.known:
-        state = f"no verdict; held: {'active' if evaluated.plan.verdict.active else 'not active'}"
-    else:
-        state = "no verdict, and never was one: not active"
-    yield Control(schedule.name, state, not deleting and follows)
+        return verdict_word(schedule.active, schedule.reason, "not active")
+    if schedule.resolved is None:
+        return "not read"
+    if evaluated.plan.verdict.known:
+        return f"no verdict; held: {'active' if evaluated.plan.verdict.active else 'not active'}"
+    return "no verdict, and never was one: not active"
 
 
 def _reported(evaluated: Evaluated, ready: Statement, settled: Settled) -> Statement | None:

@@ -9,8 +9,11 @@ from typing import Any, Protocol
 
 from fivespot.api import names
 from fivespot.controllers.scheduledmachine import Answers, Inputs, Plan, Snapshot, SpecView, replay_decision
+from fivespot.forecast.situation import Situation, read_situation
+from fivespot.lending.health import health_of
 from fivespot.lending.kinds import SCHEDULED_MACHINES
 from fivespot.lending.status import Status, read_instant, value_at
+from fivespot.providers.references import section
 from fivespot.runtime import (
     Client,
     Clock,
@@ -50,6 +53,14 @@ class Evaluated:
     def reported(self) -> Status:
         """What the controller last reported."""
         return Status(self.snapshot.stored.raw)
+
+    @property
+    def situation(self) -> Situation:
+        """The input of its forecast, by the status that the controller would report."""
+        head = self.snapshot.head
+        health = health_of(self.status, head.generation)
+        spec = section(self.body, "spec")
+        return read_situation(spec, head.annotations, self.status, health, self.snapshot.now, deleting=head.deleting)
 
     @property
     def announced(self) -> datetime | None:

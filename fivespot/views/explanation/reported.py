@@ -70,10 +70,12 @@ class ReportedExplanation:
 async def explain_reported(reader: ClusterReader, subject: LendingSummary, now: datetime) -> ReportedExplanation:
     """Read the object's schedule and members, and explain the object."""
     state = await schedule_state(reader, subject.schedule)
-    subject = subject.at(now, state.summary)
+    has_members = subject.kind.children is Children.MEMBERS
+    members = await _read_members(reader, subject, now) if has_members else []
+    subject = subject.at(now, state.summary).with_members(members)
     health, target, (namespace, name) = subject.health, subject.status.target, subject.key
-    has_members, fine = subject.kind.children is Children.MEMBERS, health.as_wanted and health.trouble is None
-    causes = by_cause(await _host_notes(reader, subject)) if has_members else []
+    fine = health.as_wanted and health.trouble is None
+    causes = by_cause(_host_notes(subject, members))
     remedies, missed = [], health.problem(Code.OUT_OF_DATE)
     overdue = missed is not None and missed.reason == Silent.SCHEDULE
     if not health.current or (missed is not None and not overdue):
@@ -93,14 +95,21 @@ async def explain_reported(reader: ClusterReader, subject: LendingSummary, now: 
     return ReportedExplanation(subject, now, state.word, tuple(causes), tuple(remedies))
 
 
-async def _host_notes(reader: ClusterReader, subject: LendingSummary) -> list[HostNote]:
+async def _read_members(reader: ClusterReader, subject: LendingSummary, now: datetime) -> list[LendingSummary]:
+    """Return the members of a set; none if the user may not list them."""
+    with suppress(ApiError, ConfigError):
+        machines = await reader.machines(subject.key.namespace)
+        return [summarize_machine(obj).at(now, None) for obj in machines if set_of(obj) == subject.key]
+    return []
+
+
+def _host_notes(subject: LendingSummary, members: list[LendingSummary]) -> list[HostNote]:
     """Return the notes of the set's status, and one for each further member in trouble: status names 20 at most."""
     notes = {note.name: note for note in subject.status.trouble}
-    with suppress(ApiError, ConfigError):
-        for obj in await reader.machines(subject.key.namespace) if notes or subject.health.trouble else ():
-            if set_of(obj) == subject.key and (troubles := summarize_machine(obj).health.distinct_troubles):
-                # The set has only the most urgent problem, such as lateness, and not what causes it.
-                noted, reason = notes.get(obj.head.name), troubles[0].reason
-                if noted is None or noted.reason == reason:
-                    notes[obj.head.name] = HostNote(obj.head.name, reason, "; ".join(each.message for each in troubles))
+    for member in members:
+        troubles = member.health.distinct_troubles
+        noted = notes.get(member.name)
+        # The set has only the most urgent problem, such as lateness, and not what causes it.
+        if troubles and (noted is None or noted.reason == troubles[0].reason):
+            notes[member.name] = HostNote(member.name, troubles[0].reason, "; ".join(each.message for each in troubles))
     return list(notes.values())

@@ -4,7 +4,8 @@ Only the fields that are named in ``model`` leave the process; embedded specs ar
 and cleaned, and instants are seconds since the epoch.
 """
 
-from .lendings import lending_id, lending_row
+from .forecasts import forecast_row
+from .lendings import lending_id, lending_row, read_lending
 from .model import MachineRow, Mark, Removed, Row, RowOutlook, ScheduleRow, seconds, text
 from .overdue import row_at
 from .schedules import STATUS_ONLY, forecast_inputs, schedule_id, schedule_row
@@ -18,8 +19,10 @@ __all__ = [
     "RowOutlook",
     "ScheduleRow",
     "forecast_inputs",
+    "forecast_row",
     "lending_id",
     "lending_row",
+    "read_lending",
     "row_at",
     "schedule_id",
     "schedule_row",

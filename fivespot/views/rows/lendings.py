@@ -3,8 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Mapping
-from dataclasses import replace
-from datetime import UTC, datetime
+from datetime import UTC, datetime, timedelta
 from functools import lru_cache, partial
 from hashlib import blake2b
 from typing import Any, Final, Literal
@@ -12,19 +11,20 @@ from typing import Any, Final, Literal
 import msgspec
 
 from fivespot.api import ConditionType, names
-from fivespot.contract.reclaim import Reclaim, reclaim_in_force
-from fivespot.controllers.scheduledmachine import read_duration, read_handback, read_shortest_grace, server_named
-from fivespot.forecast.lending import ShutdownTerms
-from fivespot.lending.bookings import MAX_RECLAIMS, list_reclaims
+from fivespot.contract.reclaim import Reclaim, deciding
+from fivespot.controllers.scheduledmachine import server_named
+from fivespot.forecast.lending import usual_shutdown
+from fivespot.forecast.situation import Situation, read_situation
+from fivespot.lending.bookings import MAX_RECLAIMS, first_booking, list_reclaims
+from fivespot.lending.control_inputs import OwnControls, Switches
 from fivespot.lending.controls import Want
-from fivespot.lending.deadline import booking_terms
-from fivespot.lending.health import OUTRANK_SCHEDULE, Code, Health, State, health_of
+from fivespot.lending.deadline import DeadlineTerms
+from fivespot.lending.health import OUTRANK_SCHEDULE, Code, Health, Problem, State, health_of
 from fivespot.lending.kinds import MACHINES, Children, LendableKind
 from fivespot.lending.owners import owners_of
-from fivespot.lending.pause import read_pause
 from fivespot.lending.servers import Server
 from fivespot.lending.status import Status, read_instant
-from fivespot.runtime import Key, Object
+from fivespot.runtime import Head, Key, Object
 from fivespot.runtime.errors import ProtocolError
 from fivespot.runtime.objects import share
 
@@ -39,12 +39,12 @@ _LABELS: Final[dict[str, str]] = {
 }
 """For the causes whose code does not read well."""
 _ANY_CLOSE: Final = datetime(2000, 1, 1, tzinfo=UTC)
+_AT_ONCE: Final = DeadlineTerms(handback=None, grace=timedelta(), drain=timedelta())
 
 
-class _Spec(msgspec.Struct, rename="camel"):
+class _Spec(Switches, frozen=True, rename="camel"):
     schedule: Any = None
     cluster_name: Any = None
-    enabled: Any = None
     graceful_shutdown_timeout: Any = None
     node_drain_timeout: Any = None
     handback: Any = None
@@ -69,96 +69,156 @@ def lending_row(obj: Object, kind: LendableKind = MACHINES, now: datetime = _ANY
 
     :param now: reclaims that are over by then are left out.
     """
+    return read_lending(obj, kind, now)[0]
+
+
+def read_lending(obj: Object, kind: LendableKind, now: datetime) -> tuple[MachineRow, Situation]:
+    """Return what :func:`lending_row` does, and the input of the object's forecast."""
     try:
         body = obj.decode_as(_body, truncate=True)
     except ProtocolError:
         body = _Body()
-    head, spec, status = obj.head, body.spec, Status(body.status)
+    head = obj.head
+    spec = body.spec
+    status = Status(body.status)
     health = health_of(status, head.generation)
-    failed, late, paused = health.problem(Code.FAILED), health.problem(Code.LATE), health.problem(Code.HELD)
-    lateness, obstacle = late or health.problem(Code.AT_RISK), health.problem(Code.NOT_LAUNCHABLE)
-    cause = Want.DELETED if head.deleting else status.decided_by if status.decided_by in OUTRANK_SCHEDULE else ""
-    held = paused or (None if cause else health.problem(Code.NO_VERDICT))
-    state: Any = "error" if failed else health.state.value
-    reported = health.state is not State.UNKNOWN or bool(health.problems)
-    since = read_instant(head.creation_timestamp) if not reported else None if failed else _since(status, health)
-    reclaim = reclaim_in_force(head.annotations, now) if status.decided_by == Want.RECLAIMED else None
-    # A machine that is taken away in the middle of a window does not go for that window's close.
-    times = Status(None) if cause and status.in_schedule and not _goes_for_booking(status) else status
+    spec_fields = dict(zip(_Spec.__struct_encode_fields__, msgspec.structs.astuple(spec), strict=True))
+    situation = read_situation(spec_fields, head.annotations, status, health, now, deleting=head.deleting)
+
+    if kind.children is Children.MACHINE:
+        make_row = _machine(spec, situation.terms, _reclaims(head.annotations, status, now), server_named(obj))
+    else:
+        make_row = _capacity(kind, status)
+        # A capacity is resized at the close itself, and knows neither reclaims nor holds.
+        own = OwnControls(switches=situation.own.switches)
+        situation = Situation(terms=_AT_ONCE, own=own, surroundings=situation.surroundings, running=health.lent)
+
+    cause = _outranking_cause(head, status)
+    freeze = health.problem(Code.HELD)
+    held = freeze or (None if cause else health.problem(Code.NO_VERDICT))
     reference = spec.schedule if isinstance(spec.schedule, dict) else {}
-    row = (
-        _machine(spec, status, _reclaims(head.annotations, status, now), server_named(obj))
-        if kind.children is Children.MACHINE
-        else _capacity(kind, status)
-    )
-    quiet = state in (State.UP, State.DOWN) and kind.children is Children.MACHINE
-    return row(
+    row = make_row(
         id=lending_id(kind, obj.key),
         namespace=head.namespace,
         name=head.name,
         cluster=share(text(spec.cluster_name)),
         schedule=share(f"{text(reference.get('kind'))}/{text(reference.get('name'))}"),
-        phase=share(text(status.phase)) if reported else "Unknown",
-        state=state,
-        problems=tuple(
-            RowProblem(each.code, each.severity.name.lower(), _shortened(each.message)) for each in health.problems
-        ),
-        wanted=health.wanted,
-        lent=health.lent,
-        back=health.back,
-        since=stamp(since),
-        cleanup=stamp(status.next_cleanup),
-        ready=status.ready,
-        held=held is not None,
-        paused=paused is not None,
-        disabled=spec.enabled is False,
-        cause=share(cause),
-        pinned="Paused" if paused and not head.deleting else share(_LABELS.get(cause, cause)),
-        obstacle=_shortened(obstacle.message) if obstacle else "",
-        message=_shortened(held.message if held and not failed else "" if quiet else status.message),
-        verdict=health.awaited.verdict,
-        late=text(late.reason) if late else "",
-        late_since=stamp(lateness and lateness.since),
-        lateness=_shortened(lateness.message) if lateness else "",
-        handback_close=stamp(times.handback_close),
-        handback_start=stamp(times.handback_start),
-        handback_deadline=stamp(times.handback_deadline),
-        reclaim=str(reclaim or ""),
-        reclaim_end=_reclaim_end(reclaim) if reclaim is not None else None,
         set=head.labels.get(names.LABEL_SET, ""),
-        entered=stamp(failed.since if failed else _entered(status, health)),
-        held_since=stamp(held and held.since),
-        held_until=stamp(_end_of_hold(head.annotations, paused.message)) if paused else None,
         past=past(status.raw.get("history")),
+        message=_shortened(_message(kind, status, health, held)),
+        disabled=not spec.enabled,
+        cause=share(cause),
+        pinned="Paused" if freeze and not head.deleting else share(_LABELS.get(cause, cause)),
+        paused=freeze is not None,
+        held=held is not None,
+        held_since=stamp(held and held.since),
+        held_until=stamp(_end_of_hold(situation)) if freeze else None,
+        due_back=stamp(_due_back(situation, status, health, now)),
+        **_state_fields(head, status, health),
+        **_problem_fields(health),
+        **_handback_fields(status, cause),
+        **_reclaim_fields(situation, status, now),
     )
+    return row, situation
+
+
+def _outranking_cause(head: Head, status: Status) -> str:
+    """Return the control that outranks the schedule; "" if the schedule decides."""
+    if head.deleting:
+        return Want.DELETED
+    want = status.decided_by
+    return want if want in OUTRANK_SCHEDULE else ""
+
+
+def _message(kind: LendableKind, status: Status, health: Health, held: Problem | None) -> str:
+    if health.problem(Code.FAILED):
+        return status.message
+    if held is not None:
+        return held.message
+    state_says_all = kind.children is Children.MACHINE and (health.state is State.UP or health.back)
+    return "" if state_says_all else status.message
+
+
+def _state_fields(head: Head, status: Status, health: Health) -> dict[str, Any]:
+    fields = {
+        "phase": share(text(status.phase)),
+        "state": health.state.value,
+        "wanted": health.wanted,
+        "lent": health.lent,
+        "back": health.back,
+        "ready": status.ready,
+        "cleanup": stamp(status.next_cleanup),
+        "verdict": health.awaited.verdict,
+        "since": stamp(_since(status, health)),
+        "entered": stamp(_entered(status, health)),
+    }
+    if (failure := health.problem(Code.FAILED)) is not None:
+        fields.update(state="error", since=None, entered=stamp(failure.since))
+    elif health.state is State.UNKNOWN and not health.problems:
+        # No controller has reported on it yet.
+        fields.update(phase="Unknown", since=seconds(head.creation_timestamp))
+    return fields
+
+
+def _problem_fields(health: Health) -> dict[str, Any]:
+    if not health.problems:
+        return {}
+    late = health.problem(Code.LATE)
+    lateness = late or health.problem(Code.AT_RISK)
+    obstacle = health.problem(Code.NOT_LAUNCHABLE)
+    problems = (RowProblem(each.code, each.severity.name.lower(), _shortened(each.message)) for each in health.problems)
+    return {
+        "problems": tuple(problems),
+        "obstacle": _shortened(obstacle.message) if obstacle else "",
+        "late": text(late.reason) if late else "",
+        "late_since": stamp(lateness and lateness.since),
+        "lateness": _shortened(lateness.message) if lateness else "",
+    }
+
+
+def _handback_fields(status: Status, cause: str) -> dict[str, Any]:
+    # A machine that is taken away in the middle of a window does not go for that window's close.
+    if cause and status.in_schedule and not _goes_for_booking(status):
+        return {}
+    return {
+        "handback_close": stamp(status.handback_close),
+        "handback_start": stamp(status.handback_start),
+        "handback_deadline": stamp(status.handback_deadline),
+    }
+
+
+def _reclaim_fields(situation: Situation, status: Status, now: datetime) -> dict[str, Any]:
+    reclaim = deciding(situation.own.reclaims, now) if status.decided_by == Want.RECLAIMED else None
+    return {} if reclaim is None else {"reclaim": str(reclaim), "reclaim_end": _reclaim_end(reclaim)}
+
+
+def _due_back(situation: Situation, status: Status, health: Health, now: datetime) -> datetime | None:
+    booking = first_booking(situation.own.reclaims, now) if situation.own.reclaims and status.has_objects else None
+    if booking is None or booking.start is None:
+        return health.deadline.gone_by
+    return min(booking.start, health.deadline.gone_by or booking.start)
 
 
 def _machine(
-    spec: _Spec, status: Status, reclaims: tuple[RowReclaim, ...], server: Server | None
+    spec: _Spec, terms: DeadlineTerms, reclaims: tuple[RowReclaim, ...], server: Server | None
 ) -> Callable[..., MachineRow]:
-    terms = ShutdownTerms(
-        read_duration(spec.graceful_shutdown_timeout),
-        read_duration(spec.node_drain_timeout),
-        read_shortest_grace(status.raw),
-        read_handback({"handback": spec.handback}),
-    )
     return partial(
         MachineRow,
         grace=int(max(terms.grace, terms.shortest_grace).total_seconds()),
         drain=int(terms.drain.total_seconds()),
         handback=_offsets(terms) if terms.handback is not None else (),
         reclaims=reclaims,
-        booking_lead=-_offsets(replace(terms, handback=booking_terms(terms.handback)))[0] if reclaims else 0,
+        booking_lead=int((_ANY_CLOSE - terms.unwanted_for_booking(_ANY_CLOSE)).total_seconds()) if reclaims else 0,
         owners=owners_of({"owners": spec.owners}) or None,
         server_keys=_digests(server.keys) if server else (),
         server_searches=_digests(server.searches) if server else (),
     )
 
 
-def _end_of_hold(annotations: Mapping[str, str], reported: str) -> datetime | None:
-    # A hold and the Cluster's pause have one reason. The message describes the hold only if nothing outranks it.
-    hold = read_pause(annotations)
-    return hold.until if hold is not None and str(hold) == reported else None
+def _end_of_hold(situation: Situation) -> datetime | None:
+    """Return the end of its hold, unless another freeze goes on after it."""
+    hold = situation.own.hold
+    return None if hold is None or situation.surroundings.stopped or situation.surroundings.paused else hold.until
 
 
 def _digests(values: tuple[str, ...]) -> tuple[str, ...]:
@@ -188,8 +248,8 @@ def _reclaim_end(reclaim: Reclaim) -> int | Literal["opening"] | None:
 
 
 @lru_cache(maxsize=128)
-def _offsets(terms: ShutdownTerms) -> tuple[int, ...]:
-    return tuple(int((at - _ANY_CLOSE).total_seconds()) for at in terms.shutdown(_ANY_CLOSE) if at is not None)
+def _offsets(terms: DeadlineTerms) -> tuple[int, ...]:
+    return tuple(int((at - _ANY_CLOSE).total_seconds()) for at in usual_shutdown(terms, _ANY_CLOSE) if at is not None)
 
 
 def _since(status: Status, health: Health) -> datetime | None:

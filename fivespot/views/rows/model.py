@@ -74,6 +74,8 @@ class MachineRow(_Row, frozen=True, tag="machine"):
     :param set: the ScheduledMachineSet that it is a member of.
     :param entered: the beginning of ``state``, for where ``past`` does not have it.
     :param held_until: the end of its hold, unless the stop or the Cluster's pause keeps it too.
+    :param due_back: the deadline of what is lent now, also for a booking that no controller has reported yet.
+    :param forecast: the id of its :class:`RowForecast`.
     :param seen: what no status keeps, as far as this process saw it; the feed sets it.
     """
 
@@ -118,6 +120,8 @@ class MachineRow(_Row, frozen=True, tag="machine"):
     entered: int | None = None
     held_since: int | None = None
     held_until: int | None = None
+    due_back: int | None = None
+    forecast: str = ""
     past: msgspec.Raw = NO_PAST
     seen: tuple[tuple[int, str], ...] = ()
 
@@ -178,7 +182,20 @@ class RowOutlook(_Row, frozen=True, tag="outlook"):
     zone: str = ""
 
 
-Row: TypeAlias = MachineRow | ScheduleRow | RowOutlook | Removed
+class RowForecast(_Row, frozen=True, tag="forecast"):
+    """The coming lendings of the machines that name this row.
+
+    :param lendings: JSON, as ``model.js`` reads it. Each is ``[start, close, unwanted, drain, gone, promised]``, with
+        a null start if it is under way. ``gone`` is the end of the longest drain unless a deadline promises it.
+        ``[start, null]`` has no known end, and ``[start, close]`` is a window that is too short to be used.
+    :param released: the end of the reclaims and bookings that keep the server now.
+    """
+
+    lendings: msgspec.Raw
+    released: int | None = None
+
+
+Row: TypeAlias = MachineRow | ScheduleRow | RowOutlook | RowForecast | Removed
 
 
 def text(value: object) -> str:

@@ -1,4 +1,4 @@
-"""Gives a row the problem that only a clock shows."""
+"""Gives a row the problems that only a clock shows."""
 
 from __future__ import annotations
 
@@ -7,7 +7,8 @@ from typing import Final
 
 import msgspec
 
-from fivespot.lending.health import Announced, Awaited, Code
+from fivespot.lending.deadline import Deadline
+from fivespot.lending.health import Announced, Awaited, Code, unreported_lateness
 
 from .model import MachineRow, Row, RowProblem, ScheduleRow
 
@@ -15,7 +16,11 @@ _VERDICTS: Final = {"active": True, "forced-on": True, "inactive": False, "force
 
 
 def row_at(row: MachineRow, schedule: Row | None, now: datetime) -> MachineRow:
-    """Return the row with the problem ``OutOfDate`` if a report is overdue, else without; itself if nothing changes."""
+    """Return the row as late if its deadline has passed, and ``OutOfDate`` while a report is overdue.
+
+    Returns the row itself if nothing changes.
+    """
+    row = _with_unreported_lateness(row, now)
     awaited = Awaited(
         follows=row.verdict is not None,
         verdict=row.verdict,
@@ -31,6 +36,19 @@ def row_at(row: MachineRow, schedule: Row | None, now: datetime) -> MachineRow:
     if (missed := awaited.missed(announced, now)) is not None:
         problems += (RowProblem(missed.code, missed.severity.name.lower(), missed.message),)
     return row if problems == row.problems else msgspec.structs.replace(row, problems=problems)
+
+
+def _with_unreported_lateness(row: MachineRow, now: datetime) -> MachineRow:
+    if row.late or row.due_back is None or now.timestamp() < row.due_back:
+        return row
+    late = unreported_lateness(Deadline(gone_by=_instant(row.due_back)), now, held=row.paused)
+    if late is None:
+        return row
+    others = (each for each in row.problems if each.code != Code.AT_RISK)
+    problems = (RowProblem(late.code, late.severity.name.lower(), late.message), *others)
+    return msgspec.structs.replace(
+        row, problems=problems, late=late.reason, late_since=row.due_back, lateness=late.message
+    )
 
 
 def _instant(seconds: int | None) -> datetime | None:

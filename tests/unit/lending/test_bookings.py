@@ -13,7 +13,6 @@ from fivespot.lending.bookings import (
     first_booking,
     list_reclaims,
     new_reclaim,
-    reclaimed_until,
 )
 from fivespot.lending.owners import owners_of
 from fivespot.runtime import ConfigError
@@ -103,14 +102,6 @@ def test_an_owner_removes_only_their_own_named_reclaims_that_have_expired():
     assert list_reclaims(annotations, at(2)) == [later]
     assert drop_expired(annotations, at(2), by="ana") == {own.key: None}
     assert drop_expired(annotations, at(2)).keys() == {own.key, others.key, unnamed.key}
-
-
-def test_reclaims_that_overlap_adjoin_or_leave_too_little_time_are_one_absence():
-    reclaims = [booking(5.1, 7), booking(None, 2), booking(1, 4), booking(4, 5), booking(9, None)]
-    assert reclaimed_until(reclaims, NOW) == at(5)
-    assert reclaimed_until(reclaims, NOW, 7 * MINUTE) == at(7)
-    assert reclaimed_until(reclaims, at(8)) == at(8)
-    assert reclaimed_until(reclaims, at(9)) is None
 
 
 def test_a_user_is_not_taken_for_a_group_of_the_same_name():

@@ -1,35 +1,22 @@
-"""The page's own preview of a machine with a deadline, against what the controller then does."""
+"""What the page draws for a machine with a deadline, against what the controller then does."""
 
 from __future__ import annotations
 
 import asyncio
-import json
-import subprocess
-from importlib.resources import files
 
-import msgspec
 import pytest
 
+from fivespot.api.names import ANNOTATION_PAUSED
 from fivespot.contract.reclaim import ANNOTATION_RECLAIM
 from fivespot.runtime import Key, merge_patch
 from fivespot.testing.cluster import EmbeddedCluster
+from fivespot.testing.clusterapi.core import CLUSTERS
 from fivespot.testing.system import EmbeddedSystem
 from fivespot.views.rows import lending_row
 from simulation.fleet import SCHEDULED_MACHINES, SCHEDULES, add_machine, add_schedule
+from support.page import shown
 
 pytestmark = [pytest.mark.virtual_time, pytest.mark.contract("C15")]
-
-NODE = files("playwright") / "driver" / "node"
-SCRIPT = """
-const [folder, given] = process.argv.slice(1);
-const { assess } = await import(`${folder}/model.js`);
-const { segments } = await import(`${folder}/segments.js`);
-const { row, now, close } = JSON.parse(given);
-row.parent = { state: "active", next: close, outlook: { windows: [[now, close]], end: now + 86400 }, machines: [row] };
-assess([row.parent], now);
-const planned = segments(row, now, []).filter((each) => each.planned && each.look !== "unknown");
-console.log(JSON.stringify([row.change, planned]));
-"""
 
 
 class Night:
@@ -47,19 +34,19 @@ class Night:
         await asyncio.sleep(self.midnight + 60 * minute - self.clock.now().timestamp())
         return lending_row(await self.client.get(SCHEDULED_MACHINES, Key("default", "web")))
 
-    async def preview(self, minute, close):
-        """Return the next change and the planned segments."""
-        given = {"row": await self.row(minute), "now": self.midnight + 60 * minute, "close": self.midnight + 60 * close}
-        arguments = [str(files("fivespot.ui") / "static"), msgspec.json.encode(given).decode()]
-        command = [str(NODE), "--input-type=module", "-e", SCRIPT, *arguments]
-        change, found = json.loads(subprocess.check_output(command))  # noqa: ASYNC221
+    async def preview(self, minute):
+        """Return the next change and the planned segments of the first day."""
+        await self.row(minute)
+        page = await shown(self.client, "default", "web")
+        change = page["change"]
+        today = [each for each in page["planned"] if self.minute(each["start"]) < 1440]
         return (
-            change and (self.minute(change["at"]), change["up"]),
-            [(each["look"], self.minute(each["start"]), self.minute(each["end"])) for each in found],
+            (self.minute(change["at"]), change["up"]) if change and self.minute(change["at"]) < 1440 else None,
+            [(each["look"], self.minute(each["start"]), self.minute(each["end"])) for each in today],
         )
 
     def minute(self, instant):
-        return (instant - self.midnight) / 60
+        return round((instant - self.midnight) / 60, 1)
 
 
 @pytest.fixture
@@ -71,16 +58,16 @@ async def night():
 
 async def test_after_a_late_extension_the_machine_returns_at_the_old_close(night):
     await night.lend("00:00", "01:00")
-    assert await night.preview(45, close=60) == (None, [])
+    assert await night.preview(45) == (None, [])
     later = {"spec": {"windows": [{"days": ["mon"], "start": "00:00", "end": "02:00"}]}}
     await night.client.patch(SCHEDULES, Key("default", "night"), merge_patch(later))
-    assert await night.preview(50, close=120) == ((60, True), [("up", 60, 100), ("draining", 100, 120)])
+    assert await night.preview(50) == ((60, True), [("up", 60, 100), ("draining", 100, 120)])
     assert [(await night.row(minute)).state for minute in (59, 62, 99, 102)] == ["down", "up", "up", "down"]
 
 
 async def test_a_window_that_is_too_short_is_called_so_from_within(night):
     await night.lend("00:30", "00:45")
-    assert await night.preview(35, close=45) == (None, [("down", 35, 45)])
+    assert await night.preview(35) == (None, [("down", 35, 45)])
     assert (await night.row(44)).state == "down"
 
 
@@ -89,4 +76,27 @@ async def test_nothing_is_foreseen_for_a_server_that_another_name_has_taken_back
     await add_machine(night.system, "old", "night", hostID="sn", enabled=False)
     stop = {"metadata": {"annotations": {ANNOTATION_RECLAIM: '{"now":true}'}}}
     await night.client.patch(SCHEDULED_MACHINES, Key("default", "old"), merge_patch(stop))
-    assert await night.preview(10, close=60) == (None, [])
+    assert await night.preview(10) == (None, [])
+
+
+async def test_a_hold_with_an_end_postpones_the_drain_and_a_pause_beside_it_has_no_end(night):
+    await night.lend("00:00", "01:00")
+    await night.row(5)
+    hold = {"metadata": {"annotations": {ANNOTATION_PAUSED: '{"until":"2026-01-05T00:50:00Z"}'}}}
+    await night.client.patch(SCHEDULED_MACHINES, Key("default", "web"), merge_patch(hold))
+    assert await night.preview(10) == ((50, False), [("up", 10, 40), ("grace", 40, 50), ("draining", 50, 60)])
+    await night.client.patch(CLUSTERS, Key("default", "prod"), merge_patch({"spec": {"paused": True}}))
+    assert await night.preview(15) == (None, [])
+
+
+@pytest.mark.parametrize("hour", [0.5, 9])
+async def test_a_server_that_has_been_overdue_for_days_names_the_day_of_its_deadline(night, hour):
+    await add_schedule(night.system, "night", windows=[{"days": ["mon-sun"], "start": "00:00", "end": "02:00"}])
+    await add_machine(night.system, "web", "night", handback={"deadline": "0s"})
+    await night.row(30)
+    stuck = merge_patch({"spec": {"delete": "Never"}})
+    await night.client.patch(night.system.family.machine, Key("default", "web"), stuck)
+    await night.row((48 + hour) * 60)
+    standing = (await shown(night.client, "default", "web"))["standing"]
+    assert standing["tone"] == "late"
+    assert "02:00 on Monday" in standing["title"]

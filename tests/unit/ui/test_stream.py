@@ -142,7 +142,9 @@ async def test_a_cursor_resumes_with_what_has_changed_and_any_other_starts_over(
             cursor = first.head["cursor"]
         await edit(cluster.client, SCHEDULED_MACHINES, "ours/m", {"spec": {"enabled": False}})
         async with reading(page, cursor=cursor) as second:
-            assert [(row["id"], row["state"]) for row in second.rows.values()] == [("ours/m", "grace")]
+            assert [(row["id"], row["state"]) for row in second.rows.values() if "/forecast/" not in row["id"]] == [
+                ("ours/m", "grace")
+            ]
     async with served(cluster, OWNER) as (restarted, _):
         for stale in (cursor, "a." + "9" * 5000):
             async with reading(restarted, cursor=stale) as third:
@@ -166,7 +168,7 @@ async def test_a_paused_machine_is_neither_draining_nor_starting(cluster: Embedd
 async def test_a_revoked_right_takes_the_rows_back_within_a_minute(cluster: EmbeddedCluster) -> None:
     rights = Rights(("ours", MACHINES), ("", HOURS.plural))
     async with served(cluster, rights.viewers(cluster)) as (page, _), reading(page, machine="theirs/m") as reader:
-        assert {row["type"] for row in reader.rows.values()} == {"machine", "schedule", "outlook"}
+        assert {row["type"] for row in reader.rows.values()} == {"machine", "schedule", "outlook", "forecast"}
         await delete(cluster, HOURS, Key("theirs", "night"))
         rights.granted.remove(("", HOURS.plural))
         await cluster.until(lambda: list(reader.rows) == ["ours/m"], within=60)

@@ -121,15 +121,11 @@ def grace_end(snapshot: Snapshot, want: Want, begun: datetime) -> datetime:
         return begun
     deadline = snapshot.deadline
     close = deadline.close if want is Want.HANDING_BACK else None
-    usual = (begun if close is None else max(begun, close)) + grace_period(snapshot)[0]
+    at_least_until = None
     if want is Want.INACTIVE and not snapshot.verdict.known:
         # B1.22: grace that began for another cause does not shorten the time since the reference was changed.
-        usual = max(usual, (reference_changed(snapshot) or begun) + timedelta(seconds=snapshot.timings.reference_grace))
-    if deadline.gone_by is None:
-        return usual
-    latest = snapshot.terms.latest_drain_start(deadline.gone_by)
-    # B11.3: a deadline shortens the grace period, but not below the administrator's shortest grace.
-    return max(min(usual, latest), begun + snapshot.shortest_grace)
+        at_least_until = (reference_changed(snapshot) or begun) + timedelta(seconds=snapshot.timings.reference_grace)
+    return snapshot.terms.grace_end(begun, coming_close=close, gone_by=deadline.gone_by, at_least_until=at_least_until)
 
 
 def grace_period(snapshot: Snapshot) -> tuple[timedelta, str]:
@@ -281,6 +277,8 @@ def _settled(snapshot: Snapshot, verdict: EffectiveVerdict, want: Want) -> Plan:
         # B15.3: the owner has asked for the server, and does not have it yet.
         waits = Plan(want, verdict, Phase.SHUTTING_DOWN, Reason.WAITING_FOR_SERVER, snapshot.others.in_use)
         return replace(waits, nothing_left=True, replaced=snapshot.stored.replaced)
+    if snapshot.others.in_use_by:
+        message = f"{message}; its server is not back, because the machine {snapshot.others.in_use_by} is on it"
     return Plan(
         want,
         verdict,
@@ -300,8 +298,12 @@ def in_words(text: str, snapshot: Snapshot, want: Want) -> str:
         details = _why_handing_back(snapshot)
     elif want is Want.BOOKED:
         details = str(snapshot.booking)
+    elif want is Want.RECLAIMED:
+        details = str(snapshot.reclaim)
+    elif want is Want.TAKEN_BACK and snapshot.others.taken_back is not None:
+        details = snapshot.others.taken_back.words
     else:
-        details = str(snapshot.reclaim or (snapshot.others.taken_back and snapshot.others.taken_back.words))
+        details = CAUSES[want].plain_name
     return text.format(schedule=snapshot.spec.schedule, cluster=snapshot.spec.cluster, details=details)
 
 

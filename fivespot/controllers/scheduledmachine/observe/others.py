@@ -34,7 +34,7 @@ class TakenBack(msgspec.Struct, frozen=True):
 class Others(msgspec.Struct, frozen=True):
     """What other ScheduledMachines do with the same server. The texts name them, and are "" where there is none.
 
-    :param in_use: one has objects on the server, or is creating them.
+    :param in_use: one has objects on the server, or is creating them; ``in_use_by`` is its name.
     :param has_machine: a Machine is among those objects.
     :param running: one has a Machine that is not being deleted.
     """
@@ -44,6 +44,7 @@ class Others(msgspec.Struct, frozen=True):
     has_machine: bool = False
     running: str = ""
     booking: Booking | None = None
+    in_use_by: str = ""
 
 
 ALONE: Final = Others()
@@ -61,4 +62,4 @@ def reported_others(stored: StoredStatus) -> Others:
     in_use = message_of(ConditionType.RECONCILING, Reason.WAITING_FOR_SERVER)
     running = message_of(ConditionType.LAUNCHABLE, Reason.SERVER_SHARED)
     stop = TakenBack(taken_back, at_once=at_once, by=text_at(stored.raw, "takenBackBy")) if taken_back else None
-    return Others(stop, in_use, bool(in_use), running)
+    return Others(stop, in_use, bool(in_use), running, in_use_by=text_at(stored.raw, "serverInUseBy"))

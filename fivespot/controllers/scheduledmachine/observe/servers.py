@@ -9,8 +9,13 @@ from typing import Final
 import msgspec
 
 from fivespot.api import names
-from fivespot.contract.reclaim import Emergency, reclaim_in_force
-from fivespot.lending.controls import Controls, rule
+from fivespot.contract.reclaim import deciding
+from fivespot.lending.control_inputs import (
+    Switches,
+    read_own_controls,
+    ruling_at,
+)
+from fivespot.lending.controls import Want
 from fivespot.lending.servers import Server, read_server, server_at
 from fivespot.runtime import Change, ChangeType, Head, Informer, Key, Object
 from fivespot.runtime.errors import ProtocolError
@@ -34,9 +39,8 @@ class _Infrastructure(msgspec.Struct, frozen=True, gc=False):
     spec: _Endpoint = _Endpoint()
 
 
-class _Spec(msgspec.Struct, frozen=True, gc=False, rename="camel"):
+class _Spec(Switches, frozen=True, gc=False, rename="camel"):
     host_id: str = msgspec.field(default="", name="hostID")
-    kill_switch: bool = False
     infrastructure_spec: _Infrastructure = _Infrastructure()
 
 
@@ -155,6 +159,7 @@ class ServerUsers:
         return msgspec.structs.replace(
             found,
             in_use=found.in_use or f"{words}; waiting until its machine is gone",
+            in_use_by=found.in_use_by or other.name,
             has_machine=found.has_machine or creating or machine is not None,
             running=found.running or (shared if machine is not None and not machine.deleting else ""),
         )
@@ -178,19 +183,16 @@ class ServerUsers:
 
 
 def _taken_back(obj: Object, server: Server, now: datetime) -> TakenBack | None:
-    reclaim, killed = reclaim_in_force(obj.head.annotations, now), _spec(obj).kill_switch
-    controls = Controls(
-        kill_switch=killed,
-        emergency=isinstance(reclaim, Emergency),
-        reclaimed=reclaim is not None,
-        at_once=reclaim is not None and reclaim.now,
-    )
-    ruling = rule(controls)
+    """Return the block that a ScheduledMachine puts on the other names of its server, if any."""
+    own = read_own_controls(_spec(obj), obj.head.annotations)
+    ruling = ruling_at(now, own)
     if not ruling.cause.blocks_server or not stored_status_of(obj).blocks_server(ruling.cause):
         return None
     taken = f"server {server} is taken back by {names.KIND} {obj.head.name}"
-    if killed or reclaim is None:
-        return TakenBack(f"{taken}: its kill switch is on", at_once=not ruling.grace, by=obj.head.name)
+    reclaim = deciding(own.reclaims, now) if ruling.want is Want.RECLAIMED else None
+    if reclaim is None:
+        cause = "its kill switch is on" if ruling.want is Want.KILLED else ruling.cause.plain_name
+        return TakenBack(f"{taken}: {cause}", at_once=not ruling.grace, by=obj.head.name)
     return TakenBack(
         f"{taken}: {reclaim}", reclaim.until, at_once=not ruling.grace, limited=reclaim.limited, by=obj.head.name
     )

@@ -15,7 +15,12 @@ from fivespot.contract import EffectiveVerdict, Resolution, Unreadable, effectiv
 from fivespot.contract.late import READY_TIMEOUT
 from fivespot.contract.reclaim import Emergency, Reclaim, reclaim_in_force
 from fivespot.lending.cluster_api import ClusterApi, ClusterView, Known, MachineView
-from fivespot.lending.controls import HOLD, Controls, Ruling, Want, rule
+from fivespot.lending.control_inputs import (
+    Surroundings,
+    read_own_controls,
+    ruling_at,
+)
+from fivespot.lending.controls import HOLD, Ruling, Want
 from fivespot.lending.deadline import NO_DEADLINE, Deadline, DeadlineFacts, DeadlineTerms, deadline_of
 from fivespot.lending.ownership import machine_is_ours, machine_is_restored, machine_was_ours
 from fivespot.lending.pause import Pause, pause_in_force
@@ -361,26 +366,23 @@ class Snapshot(msgspec.Struct, frozen=True, dict=True):
 
     def ruling(self, *, active: bool = True, handing_back: bool = False) -> Ruling:
         """Return what the controls decide. Freezes and pace are the same whatever the schedule says."""
-        reclaim, hold = (self.reclaim, self._hold) if self.head.annotations else (None, None)
-        taken_back, cluster, found = self.others.taken_back, self.world.cluster, self.world.machine
-        machine_paused = found is not None and names.ANNOTATION_PAUSED in found.head.annotations
-        controls = Controls(
-            kill_switch=self.spec.kill_switch,
+        taken_back = self.others.taken_back
+        surroundings = Surroundings(
             stopped=bool(self.stopped),
-            paused=cluster.paused or (machine_paused and self.machine is not None),
-            emergency=isinstance(reclaim, Emergency),
-            reclaimed=reclaim is not None,
-            taken_back=taken_back is not None,
-            at_once=(reclaim is not None and reclaim.now) or (taken_back is not None and taken_back.at_once),
-            booked=self.booking is not None and self.unwanted_for(self.booking) <= self.now,
-            held=hold is not None,
-            cluster_deleting=cluster.deleting,
+            paused=self.paused_by_cluster_api,
+            cluster_deleting=self.world.cluster.deleting,
             deleting=self.head.deleting,
-            enabled=self.spec.enabled,
-            active=active,
-            handing_back=handing_back,
+            taken_back=taken_back is not None,
+            taken_back_at_once=taken_back is not None and taken_back.at_once,
         )
-        return rule(controls)
+        own = read_own_controls(self.spec, self.head.annotations)
+        booked = self.booking is not None and self.unwanted_for(self.booking) <= self.now
+        return ruling_at(self.now, own, surroundings, active=active, handing_back=handing_back, booked=booked)
+
+    @property
+    def paused_by_cluster_api(self) -> bool:
+        """Whether its Cluster or its Machine is paused."""
+        return self.world.cluster.paused or (self.machine is not None and self.machine.paused)
 
     @property
     def own_pause(self) -> Pause | None:
@@ -392,8 +394,7 @@ class Snapshot(msgspec.Struct, frozen=True, dict=True):
 
     @property
     def paused(self) -> bool:
-        machine = self.machine
-        return self.world.cluster.paused or self.own_pause is not None or (machine is not None and machine.paused)
+        return self.paused_by_cluster_api or self.own_pause is not None
 
     @property
     def _hold(self) -> Pause | None:

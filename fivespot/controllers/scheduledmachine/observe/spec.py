@@ -19,6 +19,10 @@ from fivespot.api import InvalidObject, validate_machine
 from fivespot.contract import Reference
 from fivespot.contract.handback import Handback
 from fivespot.lending.child_kinds import NEED_VERSION, REGISTER_TAINTS
+from fivespot.lending.control_inputs import (
+    Switches,
+    read_switches,
+)
 from fivespot.lending.large_objects import DEEPEST, around_spec
 from fivespot.lending.servers import Server, server_of
 from fivespot.runtime import GroupKind, Object
@@ -52,7 +56,7 @@ class TemplateKind(msgspec.Struct, frozen=True):
         return f"{self.group_kind.kind} ({self.group_kind.group}/{self.version})"
 
 
-class SpecView(msgspec.Struct, frozen=True):
+class SpecView(Switches, frozen=True):
     """The fields of the spec that ``decide`` needs, without any that could hold a credential.
 
     :param unsupported: the fields that need access to the workload cluster, unless there is ``access``.
@@ -62,8 +66,6 @@ class SpecView(msgspec.Struct, frozen=True):
     """
 
     schedule: Reference
-    enabled: bool = True
-    kill_switch: bool = False
     cluster: str = ""
     bootstrap: TemplateKind | None = None
     infrastructure: TemplateKind | None = None
@@ -184,8 +186,7 @@ def read_spec(body: Mapping[str, Any]) -> SpecView:
     priority = spec.get("priority", 50)
     return replace(
         refers,
-        enabled=spec.get("enabled") is not False,
-        kill_switch=spec.get("killSwitch") is True,
+        **read_switches(spec),
         priority=priority if isinstance(priority, int) else 50,
         grace=read_duration(spec.get("gracefulShutdownTimeout")),
         drain_timeout=read_duration(spec.get("nodeDrainTimeout")),

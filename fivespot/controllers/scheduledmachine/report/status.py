@@ -97,6 +97,10 @@ def _control_fields(snapshot: Snapshot, plan: Plan) -> dict[str, Any]:
         fields |= snapshot.booking.to_status()
     if plan.want is Want.TAKEN_BACK and snapshot.others.taken_back is not None:
         fields["takenBackBy"] = snapshot.others.taken_back.by or None
+    if snapshot.others.in_use_by and plan.nothing_left:
+        fields["serverInUseBy"] = snapshot.others.in_use_by
+    if plan.paused and snapshot.paused_by_cluster_api:
+        fields["pausedByClusterAPI"] = True
     if plan.stopped:
         fields["stopLease"] = snapshot.stop_lease or None
     return fields

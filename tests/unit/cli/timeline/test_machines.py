@@ -15,9 +15,7 @@ from fivespot.api.names import ANNOTATION_PAUSED
 from fivespot.cli.main import cli
 from fivespot.cli.picture import DPI
 from fivespot.cli.timeline.formats import moment
-from fivespot.contract.handback import Handback
 from fivespot.contract.reclaim import ANNOTATION_EMERGENCY, ANNOTATION_RECLAIM
-from fivespot.forecast.lending import ShutdownTerms
 from fivespot.runtime import ConfigError
 from fivespot.schedule import load_zone
 from support.machines import machine, reference, schedule
@@ -161,9 +159,3 @@ def test_machines_that_behave_alike_are_shown_once_and_others_not_at_all() -> No
 def test_a_deadline_that_the_server_would_refuse_is_refused(handback: object) -> None:
     with pytest.raises(ConfigError, match=r"ScheduledMachine/web: spec\.handback"):
         timeline([member(handback=handback)], NIGHT)
-
-
-def test_without_an_announcement_the_shortest_drain_may_outlast_the_deadline() -> None:
-    close, minute = datetime(2027, 3, 4, 7, tzinfo=UTC), timedelta(minutes=1)
-    terms = ShutdownTerms(10 * minute, 20 * minute, handback=Handback(0 * minute))
-    assert terms.shutdown(close, announced=False) == (close, close, close + 3 * minute)

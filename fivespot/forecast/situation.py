@@ -1,0 +1,162 @@
+"""Reads from a stored object everything that its future depends on, apart from its schedule. Pure."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from dataclasses import replace as replace_fields
+from datetime import datetime
+from typing import Any, NamedTuple
+
+import msgspec
+
+from fivespot.api import Reason
+from fivespot.contract.reclaim import Reclaim
+from fivespot.controllers.scheduledmachine import read_duration, read_handback, read_shortest_grace
+from fivespot.lending.control_inputs import (
+    UNDISTURBED,
+    OwnControls,
+    Surroundings,
+    Switches,
+    read_own_controls,
+    read_switches,
+    ruling_at,
+)
+from fivespot.lending.controls import Want
+from fivespot.lending.deadline import DeadlineTerms
+from fivespot.lending.health import Code, Health, State, health_of
+from fivespot.lending.status import Status, read_instant, text_at, value_at
+from fivespot.providers.references import section
+from fivespot.runtime.objects import replace
+
+
+class EarlyDrain(NamedTuple):
+    """A drain that began ahead of a close. No Machine is created before that close, even if it is moved (B11.5)."""
+
+    start: datetime
+    close: datetime
+
+
+class Situation(msgspec.Struct, frozen=True, kw_only=True):
+    """The input of a forecast. Machines on one schedule whose situations are equal have the same future."""
+
+    terms: DeadlineTerms
+    own: OwnControls = OwnControls()
+    surroundings: Surroundings = UNDISTURBED
+    other_names: tuple[OwnControls, ...] = ()
+    """The controls of the other ScheduledMachines of the server."""
+    taken_back_by: str = ""
+    """The other name that blocks the server, according to status."""
+    blocks_only_itself: bool = False
+    """An earlier release reported its reclaim or kill switch, which therefore blocks no other name (B15.4)."""
+    running: bool = False
+    """A Machine exists and is not being deleted."""
+    unwanted_since: datetime | None = None
+    grace_end: datetime | None = None
+    """The reported end of a grace period that is under way. It includes the wait for the limit on deletions."""
+    last_close: datetime | None = None
+    """The past close from which the deadline of a running Machine counts."""
+    early_drain: EarlyDrain | None = None
+
+    def affects_other_names(self, now: datetime) -> bool:
+        """Whether it blocks or books its server, now or later."""
+        instants = [now, *(at for at in self.own.changes() if at > now)]
+        return not self.blocks_only_itself and any(ruling_at(at, self.own).cause.blocks_server for at in instants)
+
+    def beside(self, others: Mapping[str, Situation]) -> Situation:
+        """Add the other names that affect its server. Status alone has no end of a block, and only one booking."""
+        if not others:
+            return self
+        surroundings = self.surroundings
+        if self.taken_back_by in others:
+            surroundings = replace(surroundings, taken_back=False, taken_back_at_once=False)
+        other_names = (*self.other_names, *(other.own for other in others.values()))
+        return replace(self, surroundings=surroundings, other_names=other_names)
+
+
+def situation_of(body: Mapping[str, Any], now: datetime) -> Situation:
+    """Read a ScheduledMachine from a cluster or a file."""
+    written = section(section(body, "metadata"), "annotations")
+    annotations = {name: value for name, value in written.items() if isinstance(value, str)}
+    status = Status(body.get("status"))
+    health = health_of(status, value_at(body, "metadata", "generation"))
+    deleting = bool(value_at(body, "metadata", "deletionTimestamp"))
+    return read_situation(section(body, "spec"), annotations, status, health, now, deleting=deleting)
+
+
+def read_situation(
+    spec: Mapping[str, Any],
+    annotations: Mapping[str, str],
+    status: Status,
+    health: Health,
+    now: datetime,
+    *,
+    deleting: bool,
+) -> Situation:
+    """Do as :func:`situation_of`, for a caller that has already taken the object apart."""
+    terms = DeadlineTerms(
+        handback=read_handback(spec),
+        grace=read_duration(spec.get("gracefulShutdownTimeout")),
+        drain=read_duration(spec.get("nodeDrainTimeout")),
+        shortest_grace=read_shortest_grace(status.raw),
+    )
+    own = read_own_controls(Switches(**read_switches(spec)), annotations)
+    if own.reclaims:
+        # Machines that were reclaimed together differ only in the Node that each reclaim remembers.
+        current = (replace_fields(reclaim, node="") for reclaim in own.reclaims if not reclaim.expired(now))
+        own = replace(own, reclaims=tuple(current))
+
+    want = status.decided_by
+    running = _is_running(status, health)
+    return Situation(
+        terms=terms,
+        own=own,
+        surroundings=_reported_surroundings(own, status, health, deleting=deleting),
+        other_names=_reported_booking(status),
+        taken_back_by=status.taken_back_by if want == Want.TAKEN_BACK else "",
+        blocks_only_itself=want in (Want.KILLED, Want.RECLAIMED) and status.raw.get("blocksServer") is not True,
+        running=running,
+        unwanted_since=status.shutdown_requested if running else None,
+        grace_end=status.next_cleanup if running else None,
+        last_close=status.handback_close if running and status.in_schedule is False else None,
+        early_drain=None if running else _early_drain(terms, status, now),
+    )
+
+
+def _is_running(status: Status, health: Health) -> bool:
+    if health.lent:
+        return True
+    # An unwanted Machine whose Node is not ready counts as draining, even while a freeze postpones its deletion.
+    return status.has_machine and (health.state is not State.DRAINING or status.reason in ("Paused", Reason.STOPPED))
+
+
+def _reported_surroundings(own: OwnControls, status: Status, health: Health, *, deleting: bool) -> Surroundings:
+    want = status.decided_by
+    freeze = health.problem(Code.HELD)
+    stopped = freeze is not None and freeze.reason == Reason.STOPPED
+    # Managers up to 0.4.0 do not write pausedByClusterAPI. There, a freeze with no other explanation is that pause.
+    unexplained_freeze = freeze is not None and not stopped and own.hold is None
+    return Surroundings(
+        stopped=stopped,
+        paused=unexplained_freeze or status.raw.get("pausedByClusterAPI") is True,
+        cluster_deleting=want == Want.CLUSTER_DELETING,
+        deleting=deleting,
+        taken_back=want == Want.TAKEN_BACK,
+        taken_back_at_once=want == Want.TAKEN_BACK and status.next_cleanup is None,
+    )
+
+
+def _reported_booking(status: Status) -> tuple[OwnControls, ...]:
+    """Return the first booking under another name of the server, as the controls of that name."""
+    if status.booked_from is None or not text_at(status.raw, "bookedOn"):
+        return ()
+    booking = Reclaim(start=status.booked_from, until=read_instant(status.raw.get("bookedUntil")))
+    return (OwnControls(reclaims=(booking,)),)
+
+
+def _early_drain(terms: DeadlineTerms, status: Status, now: datetime) -> EarlyDrain | None:
+    start = status.handback_start
+    close = status.handback_close
+    if start is None or close is None or not start <= now < close:
+        return None
+    # A drain from before the hand-back was due had another cause, such as a reclaim, and ends with that cause.
+    return EarlyDrain(start, close) if terms.unwanted_for_close(close) <= start else None

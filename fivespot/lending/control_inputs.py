@@ -1,0 +1,106 @@
+"""Reads the inputs of the table of controls. :func:`ruling_at` is the only place that builds ``Controls``. Pure.
+
+A machine's controller, the other names of its server and the forecast all ask here, so they cannot disagree.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from datetime import datetime
+from typing import Final
+
+import msgspec
+
+from fivespot.contract.reclaim import Emergency, Reclaim, deciding, may_have_reclaims, with_emergency
+
+from .controls import Controls, Ruling, rule
+from .pause import Pause, read_pause
+
+
+class Switches(msgspec.Struct, frozen=True, kw_only=True, rename="camel"):
+    """The boolean fields of a spec that are controls. Every reader of a ScheduledMachine's spec inherits them."""
+
+    kill_switch: bool = False
+    enabled: bool = True
+
+
+_SWITCH_FIELDS: Final = msgspec.structs.fields(Switches)
+
+
+def read_switches(spec: Mapping[str, object]) -> dict[str, bool]:
+    """Return the switches that a stored spec sets, as arguments for :class:`Switches`."""
+    return {field.name: value for field in _SWITCH_FIELDS if isinstance(value := spec.get(field.encode_name), bool)}
+
+
+class OwnControls(msgspec.Struct, frozen=True, kw_only=True):
+    """The controls that are set on the object itself, including those that have expired or are still to come."""
+
+    switches: Switches = Switches()
+    reclaims: tuple[Reclaim, ...] = ()
+    hold: Pause | None = None
+
+    def changes(self) -> list[datetime]:
+        """Return the instants at which one of them begins or ends by itself."""
+        instants = [at for reclaim in self.reclaims for at in (reclaim.start, reclaim.until)]
+        if self.hold is not None:
+            instants.append(self.hold.until)
+        return [at for at in instants if at is not None]
+
+
+def read_own_controls(switches: Switches, annotations: Mapping[str, str]) -> OwnControls:
+    """Read the controls of one ScheduledMachine."""
+    if not annotations:
+        return OwnControls(switches=switches)
+    return OwnControls(
+        switches=switches,
+        reclaims=tuple(with_emergency(annotations)) if may_have_reclaims(annotations) else (),
+        hold=read_pause(annotations),
+    )
+
+
+class Surroundings(msgspec.Struct, frozen=True, gc=False, kw_only=True):
+    """The controls that do not come from the object's spec or annotations. None of them announces its end."""
+
+    stopped: bool = False
+    paused: bool = False
+    cluster_deleting: bool = False
+    deleting: bool = False
+    taken_back: bool = False
+    """Another name of the server blocks it."""
+    taken_back_at_once: bool = False
+
+
+UNDISTURBED: Final = Surroundings()
+
+
+def ruling_at(
+    now: datetime,
+    own: OwnControls,
+    surroundings: Surroundings = UNDISTURBED,
+    *,
+    active: bool = True,
+    handing_back: bool = False,
+    booked: bool = False,
+) -> Ruling:
+    """Return what the controls decide at an instant.
+
+    :param handing_back: the hand-back for the schedule's close is due; ``booked`` says the same of a booking.
+    """
+    reclaim = deciding(own.reclaims, now) if own.reclaims else None
+    controls = Controls(
+        kill_switch=own.switches.kill_switch,
+        stopped=surroundings.stopped,
+        paused=surroundings.paused,
+        emergency=isinstance(reclaim, Emergency),
+        reclaimed=reclaim is not None,
+        taken_back=surroundings.taken_back,
+        at_once=surroundings.taken_back_at_once or (reclaim is not None and reclaim.now),
+        booked=booked,
+        held=own.hold is not None and own.hold.in_force(now),
+        cluster_deleting=surroundings.cluster_deleting,
+        deleting=surroundings.deleting,
+        enabled=own.switches.enabled,
+        active=active,
+        handing_back=handing_back,
+    )
+    return rule(controls)

@@ -1,0 +1,158 @@
+"""Keeps the forecasts of machines in the feed. Machines in equal situations on one schedule share one row."""
+
+from __future__ import annotations
+
+import asyncio
+from collections import OrderedDict
+from dataclasses import dataclass
+from itertools import count
+from typing import Final, NamedTuple
+
+from fivespot.forecast.situation import Situation
+from fivespot.runtime import Clock
+from fivespot.runtime.objects import replace
+from fivespot.views.rows import MachineRow, RowOutlook, ScheduleRow, forecast_row
+
+from .feed import Feed, Scope
+from .outlook import outlook_id
+
+_WINDOWS_PER_UPDATE: Final = 2_000
+"""The work before one update of a stream. A fleet in which every machine differs gets its forecasts gradually."""
+_FRESH_SECONDS: Final = 60.0
+"""A forecast counts from the instant at which it was made. An older one is made again when a machine joins it."""
+
+
+class _Inputs(NamedTuple):
+    scope: Scope
+    schedule_id: str
+    situation: Situation
+    other_names: tuple[tuple[str, Situation], ...]
+
+
+@dataclass(slots=True, eq=False)
+class _Group:
+    """The machines that share a forecast."""
+
+    row_id: str
+    inputs: _Inputs
+    machines: int = 0
+    computed_at: float = 0.0
+
+
+class MachineForecasts:
+    """Sorts machines into groups as they change. Forecasts are computed only when a viewer's stream asks."""
+
+    def __init__(self, feed: Feed, clock: Clock) -> None:
+        self._feed = feed
+        self._clock = clock
+        self._numbers = count()
+        self._groups: dict[_Inputs, _Group] = {}
+        self._group_of: dict[str, _Group] = {}
+        self._due: OrderedDict[_Group, None] = OrderedDict()
+        self._revision = 0
+        self._blocking: dict[tuple[str, str], dict[str, Situation]] = {}
+        """By namespace and key of a server, the names that block or book it."""
+        self._blocking_changed = False
+
+    def put(self, scope: Scope, row: MachineRow, situation: Situation) -> MachineRow:
+        """Take in a machine before the feed does. Returns its row with the id of its forecast."""
+        self._forget_blocks(row.id)
+        if row.server_keys and situation.affects_other_names(self._clock.now()):
+            self._blocking_changed = True
+            for key in row.server_keys:
+                self._blocking.setdefault((row.namespace, key), {})[row.name] = situation
+        return self._join(scope, row, situation)
+
+    def remove(self, row_id: str) -> None:
+        """Forget a machine before the feed does."""
+        self._forget_blocks(row_id)
+        self._leave(row_id)
+
+    async def refresh(self) -> None:
+        """Compute the forecasts that are missing or out of date, as far as the budget of one update allows."""
+        self._follow_other_names()
+        self._follow_schedules()
+        budget = _WINDOWS_PER_UPDATE
+        while self._due and budget > 0:
+            group, _ = self._due.popitem(last=False)
+            budget -= self._compute(group)
+            await asyncio.sleep(0)
+
+    def _join(self, scope: Scope, row: MachineRow, situation: Situation) -> MachineRow:
+        inputs = _Inputs(scope, f"{row.namespace}/{row.schedule}", situation, self._other_names(row))
+        group = self._groups.get(inputs)
+        if group is None:
+            group = _Group(f"{inputs.schedule_id}/forecast/{next(self._numbers)}", inputs)
+            self._groups[inputs] = group
+        if self._group_of.get(row.id) is not group:
+            if not group.machines or self._clock.monotonic() - group.computed_at > _FRESH_SECONDS:
+                self._due[group] = None
+            self._leave(row.id)
+            self._group_of[row.id] = group
+            group.machines += 1
+        return replace(row, forecast=group.row_id)
+
+    def _leave(self, row_id: str) -> None:
+        group = self._group_of.pop(row_id, None)
+        if group is None:
+            return
+        group.machines -= 1
+        if not group.machines:
+            del self._groups[group.inputs]
+            self._due.pop(group, None)
+            self._feed.remove(group.row_id)
+
+    def _other_names(self, row: MachineRow) -> tuple[tuple[str, Situation], ...]:
+        others: dict[str, Situation] = {}
+        for key in row.server_searches:
+            others |= self._blocking.get((row.namespace, key), {})
+        others.pop(row.name, None)
+        return tuple(sorted(others.items()))
+
+    def _forget_blocks(self, row_id: str) -> None:
+        row = self._feed.get(row_id)
+        if not isinstance(row, MachineRow):
+            return
+        for key in row.server_keys:
+            names = self._blocking.get((row.namespace, key), {})
+            if names.pop(row.name, None) is not None:
+                self._blocking_changed = True
+                if not names:
+                    del self._blocking[row.namespace, key]
+
+    def _follow_other_names(self) -> None:
+        """Move the machines whose server was blocked, booked or released under another name."""
+        if not self._blocking_changed:
+            return
+        self._blocking_changed = False
+        for row_id, group in list(self._group_of.items()):
+            row = self._feed.get(row_id)
+            inputs = group.inputs
+            if isinstance(row, MachineRow) and self._other_names(row) != inputs.other_names:
+                self._feed.put(inputs.scope, self._join(inputs.scope, row, inputs.situation))
+
+    def _follow_schedules(self) -> None:
+        """Mark the forecasts whose schedule or outlook has changed in the feed."""
+        changed = {entry.row.id for entry in self._feed.after(self._revision) if not isinstance(entry.row, MachineRow)}
+        self._revision = self._feed.revision
+        if not changed:
+            return
+        for inputs, group in self._groups.items():
+            if inputs.schedule_id in changed or outlook_id(inputs.schedule_id) in changed:
+                self._due[group] = None
+
+    def _compute(self, group: _Group) -> int:
+        """Put a group's forecast into the feed. Returns the work that it took, in windows."""
+        inputs = group.inputs
+        group.computed_at = self._clock.monotonic()
+        schedule = self._feed.entry(inputs.schedule_id)
+        if schedule is None or not isinstance(schedule.row, ScheduleRow) or schedule.row.state == "unresolved":
+            self._feed.remove(group.row_id)
+            return 1
+        found = self._feed.get(outlook_id(inputs.schedule_id))
+        outlook = found if isinstance(found, RowOutlook) else None
+        situation = inputs.situation.beside(dict(inputs.other_names))
+        row = forecast_row(group.row_id, situation, schedule.row, outlook, self._clock.now())
+        # The row tells of the machines and of their schedule, so a viewer needs the right to list both.
+        self._feed.put(inputs.scope, row, second_scope=schedule.scope)
+        return 1 if outlook is None else 1 + len(outlook.windows)

@@ -1,0 +1,53 @@
+"""The row with the coming lendings of all machines that are in one situation on one schedule."""
+
+from __future__ import annotations
+
+from datetime import UTC, datetime, timedelta
+
+import msgspec
+
+from fivespot.forecast.forecast import Period
+from fivespot.forecast.lending import FOREVER, Lending, Window, announced_windows, foresee
+from fivespot.forecast.situation import Situation
+
+from .model import RowForecast, RowOutlook, ScheduleRow, stamp
+
+
+def forecast_row(
+    row_id: str, situation: Situation, schedule: ScheduleRow, outlook: RowOutlook | None, now: datetime
+) -> RowForecast:
+    """Foresee the lendings as far as the schedule's outlook or its status reaches."""
+    windows, known_until = _known_windows(schedule, outlook, int(now.timestamp()))
+    # The period includes its last instant, because that may be the opening which the status announces.
+    forecast = foresee(situation, windows, Period(now, _instant(known_until + 1)))
+    lendings = [_encoded(lending, situation.terms.drain) for lending in forecast.lendings]
+    released = forecast.released(now) if forecast.kept_by_owner(now) else None
+    return RowForecast(row_id, msgspec.Raw(msgspec.json.encode(lendings)), stamp(released))
+
+
+def _known_windows(schedule: ScheduleRow, outlook: RowOutlook | None, now: int) -> tuple[list[Window], int]:
+    next_change = schedule.next if schedule.next is not None and now < schedule.next < FOREVER.timestamp() else None
+    if outlook is not None and outlook.end > (next_change or now):
+        windows = [
+            Window(_instant(opens), _instant(close) if close < outlook.end else None)
+            for opens, close in outlook.windows
+            if close > now
+        ]
+        return windows, outlook.end
+
+    announced = None if next_change is None else _instant(next_change)
+    active = schedule.state in ("active", "forced-on")
+    return announced_windows(_instant(now), announced, active=active), next_change or now
+
+
+def _encoded(lending: Lending, longest_drain: timedelta) -> tuple[int | None, ...]:
+    shutdown = lending.shutdown
+    if shutdown is None or lending.too_short:
+        return stamp(lending.start), stamp(lending.close)
+    gone = shutdown.gone or shutdown.drain + longest_drain
+    instants = (lending.start, lending.close, shutdown.unwanted, shutdown.drain, gone)
+    return (*map(stamp, instants), int(shutdown.gone is not None))
+
+
+def _instant(seconds: int) -> datetime:
+    return datetime.fromtimestamp(seconds, UTC)
