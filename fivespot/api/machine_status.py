@@ -160,6 +160,8 @@ class ScheduledMachineStatus(ApiModel):
     """Name of the other machine that is on the server while this one is down. The server is not back until it goes."""
     paused_by_cluster_api: Annotated[bool | None, Field(alias="pausedByClusterAPI")] = None
     """True while its Cluster or Machine is paused. Condition Paused has the same reason for a hold."""
+    cluster_deleting: bool | None = None
+    """True while its Cluster is being deleted and condition Scheduled names a control that outranks this."""
     stop_lease: str | None = None
     """The Lease, as NAMESPACE/NAME, with the administrator's stop, while that keeps the machine as it is."""
     refusal: RefusedRequest | None = None

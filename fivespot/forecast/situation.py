@@ -138,7 +138,7 @@ def _reported_surroundings(own: OwnControls, status: Status, health: Health, *, 
     return Surroundings(
         stopped=stopped,
         paused=unexplained_freeze or status.raw.get("pausedByClusterAPI") is True,
-        cluster_deleting=want == Want.CLUSTER_DELETING,
+        cluster_deleting=want == Want.CLUSTER_DELETING or status.raw.get("clusterDeleting") is True,
         deleting=deleting,
         taken_back=want == Want.TAKEN_BACK,
         taken_back_at_once=want == Want.TAKEN_BACK and status.next_cleanup is None,

@@ -7,7 +7,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 from datetime import datetime
-from typing import Final
+from typing import Any, Final
 
 import msgspec
 
@@ -27,7 +27,7 @@ class Switches(msgspec.Struct, frozen=True, kw_only=True, rename="camel"):
 _SWITCH_FIELDS: Final = msgspec.structs.fields(Switches)
 
 
-def read_switches(spec: Mapping[str, object]) -> dict[str, bool]:
+def read_switches(spec: Mapping[str, object]) -> dict[str, Any]:
     """Return the switches that a stored spec sets, as arguments for :class:`Switches`."""
     return {field.name: value for field in _SWITCH_FIELDS if isinstance(value := spec.get(field.encode_name), bool)}
 

@@ -842,6 +842,10 @@ spec:
                 description: True while its Cluster or Machine is paused. Condition Paused has the same reason for
                   a hold.
                 type: boolean
+              clusterDeleting:
+                description: True while its Cluster is being deleted and condition Scheduled names a control that
+                  outranks this.
+                type: boolean
               stopLease:
                 description: The Lease, as NAMESPACE/NAME, with the administrator's stop, while that keeps the machine
                   as it is.

@@ -1,4 +1,4 @@
-"""The part of a timeline about machines with a deadline, reclaim or booking: when they are up, drained and gone."""
+"""The part of a timeline about machines with a deadline or another control: when they are up, drained and gone."""
 
 from __future__ import annotations
 
@@ -107,7 +107,7 @@ def machine_timelines(
     now: datetime,
     open_before: Callable[[datetime], bool],
 ) -> list[MachineTimeline]:
-    """Return the timelines of the objects that follow a schedule and have a deadline or a set, or are taken back.
+    """Return the timelines of the objects that follow a schedule and have a deadline, a set or another control.
 
     :param open_before: whether the window in which the period begins had opened before an instant.
     :raises ConfigError: a deadline is invalid.
@@ -136,10 +136,14 @@ def machine_timelines(
     intervals = forecast.intervals(period)
     announced = {verdict.until for _, verdict in forecast.verdicts if verdict.active}
     windows = [Window(each.start, each.whole_end, each.whole_end in announced) for each in intervals]
-    return [
-        MachineTimeline(members, group, _lendings(group, windows, period, now, open_before))
-        for group, members in groups.items()
-    ]
+    # Situations can differ in ways that change nothing, such as an expired hold. Equal tables are shown once.
+    tables: dict[object, MachineTimeline] = {}
+    for group, members in groups.items():
+        lendings = tuple(_lendings(group, windows, period, now, open_before))
+        appearance = (group.set_name, group.note, group.situation.terms, lendings)
+        earlier_members = tables[appearance].names if appearance in tables else ()
+        tables[appearance] = MachineTimeline([*earlier_members, *members], group, lendings)
+    return list(tables.values())
 
 
 def _lendings(

@@ -58,7 +58,8 @@ function coming(server, now) {
 
 /** When a server that is lent will be back: {at, promised}; null if that is not known. */
 function dueBack(server, now) {
-  if (server.handback_deadline) return { at: server.handback_deadline, promised: true };
+  const deadline = server.overdue_since ?? (server.due_back < now ? server.due_back : server.handback_deadline);
+  if (deadline) return { at: deadline, promised: true };
   if (server.state === "grace") return { at: server.cleanup + server.drain };
   if (!server.wanted) return server.since ? { at: server.since + server.drain } : null;
   const lendings = isForeseen(server) ? server.future.coming : [];

@@ -29,6 +29,7 @@ from fivespot.runtime.errors import ProtocolError
 from fivespot.runtime.objects import share
 
 from .model import CapacityRow, MachineRow, RowProblem, RowReclaim, seconds, stamp, text
+from .overdue import first_missed_deadline
 from .past import past
 
 _LABELS: Final[dict[str, str]] = {
@@ -113,6 +114,7 @@ def read_lending(obj: Object, kind: LendableKind, now: datetime) -> tuple[Machin
         held=held is not None,
         held_since=stamp(held and held.since),
         held_until=stamp(_end_of_hold(situation)) if freeze else None,
+        overdue_since=stamp(first_missed_deadline(status, health)),
         due_back=stamp(_due_back(situation, status, health, now)),
         **_state_fields(head, status, health),
         **_problem_fields(health),

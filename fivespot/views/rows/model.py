@@ -74,6 +74,7 @@ class MachineRow(_Row, frozen=True, tag="machine"):
     :param set: the ScheduledMachineSet that it is a member of.
     :param entered: the beginning of ``state``, for where ``past`` does not have it.
     :param held_until: the end of its hold, unless the stop or the Cluster's pause keeps it too.
+    :param overdue_since: the first deadline that the present Machine missed, if its schedule has opened since.
     :param due_back: the deadline of what is lent now, also for a booking that no controller has reported yet.
     :param forecast: the id of its :class:`RowForecast`.
     :param seen: what no status keeps, as far as this process saw it; the feed sets it.
@@ -120,6 +121,7 @@ class MachineRow(_Row, frozen=True, tag="machine"):
     entered: int | None = None
     held_since: int | None = None
     held_until: int | None = None
+    overdue_since: int | None = None
     due_back: int | None = None
     forecast: str = ""
     past: msgspec.Raw = NO_PAST

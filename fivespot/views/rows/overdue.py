@@ -1,4 +1,4 @@
-"""Gives a row the problems that only a clock shows."""
+"""Finds what is overdue beyond what the conditions say: by the clock, and by the history."""
 
 from __future__ import annotations
 
@@ -7,8 +7,11 @@ from typing import Final
 
 import msgspec
 
+from fivespot.contract.history import read_history
+from fivespot.contract.history_detail import read_detail
 from fivespot.lending.deadline import Deadline
-from fivespot.lending.health import Announced, Awaited, Code, unreported_lateness
+from fivespot.lending.health import Announced, Awaited, Code, Health, unreported_lateness
+from fivespot.lending.status import Status
 
 from .model import MachineRow, Row, RowProblem, ScheduleRow
 
@@ -36,6 +39,23 @@ def row_at(row: MachineRow, schedule: Row | None, now: datetime) -> MachineRow:
     if (missed := awaited.missed(announced, now)) is not None:
         problems += (RowProblem(missed.code, missed.severity.name.lower(), missed.message),)
     return row if problems == row.problems else msgspec.structs.replace(row, problems=problems)
+
+
+def first_missed_deadline(status: Status, health: Health) -> datetime | None:
+    """Return the deadline of an earlier window since which the server has not been back.
+
+    Every window gives status a new deadline and condition Late a new date, so only the history keeps the first.
+    """
+    if not health.problems or not status.has_objects:
+        return None
+    # A Machine that a hold kept into the next window is rightly lent there. One whose removal is stuck is not.
+    since = status.created if health.late and not health.wanted else status.shutdown_requested
+    history = None if since is None else read_history(status.raw.get("history"))
+    detail = None if history is None else read_detail(history.detail)
+    if since is None or detail is None:
+        return None
+    missed = (lent.back for lent in detail.kept() if lent.back is not None and lent.late_seconds)
+    return min((deadline for deadline in missed if deadline >= since), default=None)
 
 
 def _with_unreported_lateness(row: MachineRow, now: datetime) -> MachineRow:

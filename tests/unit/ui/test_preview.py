@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+from datetime import timedelta
 
 import pytest
 
@@ -12,7 +13,7 @@ from fivespot.runtime import Key, merge_patch
 from fivespot.testing.cluster import EmbeddedCluster
 from fivespot.testing.clusterapi.core import CLUSTERS
 from fivespot.testing.system import EmbeddedSystem
-from fivespot.views.rows import lending_row
+from fivespot.views.rows import lending_row, row_at
 from simulation.fleet import SCHEDULED_MACHINES, SCHEDULES, add_machine, add_schedule
 from support.page import shown
 
@@ -89,14 +90,37 @@ async def test_a_hold_with_an_end_postpones_the_drain_and_a_pause_beside_it_has_
     assert await night.preview(15) == (None, [])
 
 
-@pytest.mark.parametrize("hour", [0.5, 9])
-async def test_a_server_that_has_been_overdue_for_days_names_the_day_of_its_deadline(night, hour):
-    await add_schedule(night.system, "night", windows=[{"days": ["mon-sun"], "start": "00:00", "end": "02:00"}])
+async def test_a_server_that_is_overdue_through_the_next_window_names_its_first_deadline_with_the_day(night):
+    await asyncio.sleep(23 * 3600)
+    windows = [{"days": ["mon"], "start": "23:00", "end": "23:45"}, {"days": ["tue"], "start": "00:10", "end": "00:40"}]
+    await add_schedule(night.system, "night", windows=windows)
     await add_machine(night.system, "web", "night", handback={"deadline": "0s"})
-    await night.row(30)
+    await night.row(23 * 60 + 20)
     stuck = merge_patch({"spec": {"delete": "Never"}})
     await night.client.patch(night.system.family.machine, Key("default", "web"), stuck)
-    await night.row((48 + hour) * 60)
-    standing = (await shown(night.client, "default", "web"))["standing"]
-    assert standing["tone"] == "late"
-    assert "02:00 on Monday" in standing["title"]
+    for minute in (20, 50):
+        await night.row(24 * 60 + minute)
+        standing = (await shown(night.client, "default", "web"))["standing"]
+        assert standing["tone"] == "late"
+        assert "23:45 yesterday" in standing["title"]
+
+
+async def test_a_server_is_not_back_while_a_machine_of_its_former_name_is_on_it(night):
+    await add_schedule(night.system, "night", windows=[{"days": ["mon"], "start": "00:00", "end": "00:40"}])
+    await add_machine(night.system, "old", "night", hostID="sn")
+    await asyncio.sleep(300)
+    host = night.system.family.machine, Key("default", "old")
+    await night.client.patch(*host, merge_patch({"spec": {"delete": "Never"}}))
+    await add_machine(night.system, "web", "night", hostID="sn")
+    row = await night.row(55)
+    assert not row.back
+    assert "old" in row.message
+    await night.client.patch(*host, merge_patch({"metadata": {"finalizers": None}}))
+    assert (await night.row(60)).back
+
+
+async def test_a_row_is_late_by_the_clock_when_no_controller_reports(night):
+    await night.lend("00:00", "01:00")
+    row = await night.row(10)
+    assert not row_at(row, None, night.clock.now() + timedelta(minutes=49)).late
+    assert row_at(row, None, night.clock.now() + timedelta(minutes=55)).problems[0].code == "Late"

@@ -15,6 +15,7 @@ from aiohttp.test_utils import make_mocked_request
 from fivespot.api import names
 from fivespot.apiserver import ApiRequest, ApiResponse, Handler
 from fivespot.apiserver.protocol.messages import json_response
+from fivespot.contract.reclaim import ANNOTATION_RECLAIM
 from fivespot.lending.kinds import SCHEDULED_MACHINES
 from fivespot.providers.grants import GRANTS, grant_definition
 from fivespot.providers.registry import shipped_provider
@@ -163,6 +164,30 @@ async def test_a_paused_machine_is_neither_draining_nor_starting(cluster: Embedd
     async with served(cluster, OWNER) as (page, _), reading(page) as reader:
         rows = [reader.rows[name] for name in ("ours/m", "ours/new")]
         assert [(row["state"], row["held"]) for row in rows] == [("up", True), ("down", True)]
+
+
+async def test_equal_machines_share_a_forecast_that_follows_other_names_and_edits(cluster: EmbeddedCluster) -> None:
+    client = cluster.client
+    await client.create(SCHEDULED_MACHINES, machine("ours/desk", HOURS, "night", hostID="sn"))
+    await client.create(SCHEDULED_MACHINES, machine("ours/twin", HOURS, "night", hostID="sn", enabled=False))
+    async with served(cluster, OWNER) as (page, _), reading(page) as reader:
+
+        def lendings(name: str) -> list[list[int]]:
+            return reader.rows[reader.rows[name]["forecast"]]["lendings"]
+
+        assert reader.rows["ours/desk"]["forecast"] == reader.rows["ours/m"]["forecast"]
+        usual = lendings("ours/m")
+        for day, nights_lost in ((7, 1), (8, 2)):
+            reclaim = {ANNOTATION_RECLAIM: json.dumps({"until": f"2026-01-0{day}T00:00:00Z"})}
+            await edit(client, SCHEDULED_MACHINES, "ours/twin", {"metadata": {"annotations": reclaim}})
+            await asyncio.sleep(3)
+            assert lendings("ours/desk")[1:] == usual[1 + nights_lost :]
+
+        await edit(client, HOURS, "ours/night", {"spec": weekdays("UTC", "00:00", "09:00")})
+        await asyncio.sleep(3)
+        assert lendings("ours/m")[0][1] == usual[0][1] + 3600
+        in_use = {row["forecast"] for row in reader.rows.values() if row["type"] == "machine"}
+        assert {row["id"] for row in reader.rows.values() if row["type"] == "forecast"} == in_use
 
 
 async def test_a_revoked_right_takes_the_rows_back_within_a_minute(cluster: EmbeddedCluster) -> None:

@@ -99,6 +99,8 @@ def _control_fields(snapshot: Snapshot, plan: Plan) -> dict[str, Any]:
         fields["takenBackBy"] = snapshot.others.taken_back.by or None
     if snapshot.others.in_use_by and plan.nothing_left:
         fields["serverInUseBy"] = snapshot.others.in_use_by
+    if snapshot.world.cluster.deleting and plan.want is not Want.CLUSTER_DELETING:
+        fields["clusterDeleting"] = True
     if plan.paused and snapshot.paused_by_cluster_api:
         fields["pausedByClusterAPI"] = True
     if plan.stopped:

@@ -37,7 +37,7 @@ RESTRICTIONS = Restrictions()
 def running():
     system = EmbeddedSystem()
     stack = AsyncExitStack()
-    settings = MachineSettings(shortest_grace=60)
+    settings = MachineSettings(shortest_grace=timedelta(minutes=1))
     with capture_logs(), asyncio.Runner(loop_factory=VirtualTimeLoop) as runner:
         runner.run(stack.enter_async_context(system))
         runner.run(stack.enter_async_context(system.manager(holds=RESTRICTIONS, machine_settings=settings)))
