@@ -6,7 +6,7 @@ a value of the wrong type counts as absent.
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 from datetime import datetime
 from itertools import islice
@@ -18,7 +18,7 @@ from fivespot.contract.reclaim import Reclaim, deciding, with_emergency
 from fivespot.lending.bookings import first_booking
 from fivespot.lending.deadline import Deadline
 from fivespot.lending.health import PATIENCE, Announced, Code, Health, health_of, unreported_lateness
-from fivespot.lending.kinds import MACHINES, LendableKind, ScheduleId
+from fivespot.lending.kinds import MACHINES, Children, LendableKind, ScheduleId
 from fivespot.lending.pause import Pause, read_pause
 from fivespot.lending.status import Status, read_instant, text_at, value_at
 from fivespot.runtime import Key, Object
@@ -116,6 +116,7 @@ class LendingSummary:
 
     :param pause: its own paused annotation, which may have expired.
     :param reclaims: of every kind, also those that have expired or are still to come.
+    :param set_name: of the set that a machine belongs to.
     """
 
     kind: LendableKind
@@ -127,6 +128,7 @@ class LendingSummary:
     kill_switch: bool
     pause: Pause | None
     reclaims: tuple[Reclaim, ...]
+    set_name: str
 
     @property
     def name(self) -> str:
@@ -206,7 +208,20 @@ def summarize(kind: LendableKind, obj: Object) -> LendingSummary:
         kill_switch=value_at(body, "spec", "killSwitch") is True,
         pause=read_pause(head.annotations),
         reclaims=tuple(with_emergency(head.annotations)),
+        set_name=head.labels.get(names.LABEL_SET, "") if kind is MACHINES else "",
     )
+
+
+def with_late_members(lendings: Sequence[LendingSummary]) -> list[LendingSummary]:
+    """Return the lendings in their order, with each set late that has a late member among them."""
+    late_by_set: dict[Key, list[LendingSummary]] = {}
+    for each in lendings:
+        if each.set_name and each.health.late:
+            late_by_set.setdefault(Key(each.key.namespace, each.set_name), []).append(each)
+    return [
+        each.with_members(late_by_set.get(each.key, ())) if each.kind.children is Children.MEMBERS else each
+        for each in lendings
+    ]
 
 
 def summarize_machine(obj: Object) -> LendingSummary:

@@ -23,6 +23,7 @@ from fivespot.views.summaries import (
     summarize,
     summarize_cluster_machine,
     summarize_schedule,
+    with_late_members,
 )
 from fivespot.views.wording import natural, stable_word
 
@@ -86,15 +87,9 @@ async def _roots(reader: ClusterReader, schedules: list[ScheduleId], lendings: _
     for schedule in sorted(named, key=natural):
         roots[schedule], found[schedule] = await _schedule(reader, schedule, now)
     sets: dict[tuple[ScheduleId, Key], Branch] = {}
-    timed = [(summary.at(now, found[summary.schedule]), obj) for summary, obj in lendings]
-    late_machines = [
-        (summary, set_of(obj)) for summary, obj in timed if summary.kind is MACHINES and summary.health.late
-    ]
-    for summary, obj in timed:
-        shown = summary
-        if summary.kind.children is Children.MEMBERS:
-            shown = summary.with_members(machine for machine, owner in late_machines if owner == summary.key)
-        branch = await _lending(reader, shown, obj)
+    timed = with_late_members([summary.at(now, found[summary.schedule]) for summary, _ in lendings])
+    for summary, (_, obj) in zip(timed, lendings, strict=True):
+        branch = await _lending(reader, summary, obj)
         parent = roots[summary.schedule]
         if summary.kind is MACHINES:
             parent = sets.get((summary.schedule, set_of(obj)), parent)

@@ -18,7 +18,7 @@ from fivespot.cli.zones import in_one_zone
 from fivespot.lending.health import Code
 from fivespot.lending.kinds import LendableKind
 from fivespot.runtime import Key
-from fivespot.views.summaries import LendingSummary, ScheduleSummary
+from fivespot.views.summaries import LendingSummary, ScheduleSummary, with_late_members
 from fivespot.views.wording import count, natural
 
 from .feed import ActivityFeed, Line
@@ -204,7 +204,7 @@ class BoardView:
     def _machines(self) -> list[LendingSummary]:
         rows = [row for rows in self._board.lendings.values() for row in rows.values()]
         if (now := self._now) is not None:
-            rows = [row.at(now, self._board.schedules.get(row.schedule)) for row in rows]
+            rows = with_late_members([row.at(now, self._board.schedules.get(row.schedule)) for row in rows])
         return sorted(rows, key=lambda row: (_urgency(row), natural((row.key.namespace, row.name))))
 
     def _cursor(self, machines: Sequence[LendingSummary]) -> int:
