@@ -28,14 +28,18 @@ DRAIN_AGAIN: Final = ((EXCLUDE_DRAIN, None), (EXCLUDE_VOLUMES, None), (names.ANN
 
 def drain_end(snapshot: Snapshot, machine: MachineView) -> datetime | None:
     """Return when a deadline or an emergency ends the drain and the wait for volumes; None if neither does."""
+    gone_by = snapshot.deadline.gone_by
+    emergency = snapshot.ruling().drain is Drain.BRIEF
+    if gone_by is None and not emergency:
+        return None
     deleted = read_instant(machine.head.deletion_timestamp) or snapshot.now
     limits = []
-    if (gone_by := snapshot.deadline.gone_by) is not None:
+    if gone_by is not None:
         limits.append(snapshot.terms.drain_end(gone_by, deleted))
-    if snapshot.ruling().drain is Drain.BRIEF:
+    if emergency:
         # F13: it counts from the deletion, because a drain that was under way has had its time.
         limits.append(deleted + EMERGENCY_DRAIN)
-    return min(limits, default=None)
+    return min(limits)
 
 
 def drain_patch(
