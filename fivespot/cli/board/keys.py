@@ -56,6 +56,7 @@ def _read_windows_console(on_input: Callable[[str], None]) -> Iterator[None]:
     """Poll the console, for which an event loop cannot wait on Windows."""
     console = import_module("msvcrt")
     loop = asyncio.get_running_loop()
+    timer: asyncio.Handle
 
     def poll() -> None:
         nonlocal timer
