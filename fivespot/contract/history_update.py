@@ -72,7 +72,7 @@ def advance(stored: object, facts: Facts) -> dict[str, Any]:
         history = History(now, now)
         stored = None
     now = max(now, history.updated)
-    _Update(history, facts, now).apply()
+    _Update(history, facts, now).run()
     result: dict[str, Any] = msgspec.to_builtins(history)
     if result != stored:
         result["updated"] = msgspec.to_builtins(now)
@@ -106,7 +106,7 @@ class _Update:
         # A failed schedule can keep a machine wanted past its deadline. For the record, that window is over.
         self._wanted = facts.wanted and facts.late not in _LATE_HANDBACK
 
-    def apply(self) -> None:
+    def run(self) -> None:
         """End the current period if it is over, begin one if that is due, and note what is true of it."""
         previous = self._history.current
         if previous is not None:
