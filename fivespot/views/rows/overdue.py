@@ -1,4 +1,4 @@
-"""Gives a row the problem that only a clock shows."""
+"""Finds what is overdue beyond what the conditions say: by the clock, and by the history."""
 
 from __future__ import annotations
 
@@ -7,7 +7,11 @@ from typing import Final
 
 import msgspec
 
-from fivespot.lending.health import Announced, Awaited, Code
+from fivespot.contract.history import read_history
+from fivespot.contract.history_detail import read_detail
+from fivespot.lending.deadline import Deadline
+from fivespot.lending.health import Announced, Awaited, Code, Health, unreported_lateness
+from fivespot.lending.status import Status
 
 from .model import MachineRow, Row, RowProblem, ScheduleRow
 
@@ -15,7 +19,11 @@ _VERDICTS: Final = {"active": True, "forced-on": True, "inactive": False, "force
 
 
 def row_at(row: MachineRow, schedule: Row | None, now: datetime) -> MachineRow:
-    """Return the row with the problem ``OutOfDate`` if a report is overdue, else without; itself if nothing changes."""
+    """Return the row as late if its deadline has passed, and ``OutOfDate`` while a report is overdue.
+
+    Returns the row itself if nothing changes.
+    """
+    row = _with_unreported_lateness(row, now)
     awaited = Awaited(
         follows=row.verdict is not None,
         verdict=row.verdict,
@@ -31,6 +39,36 @@ def row_at(row: MachineRow, schedule: Row | None, now: datetime) -> MachineRow:
     if (missed := awaited.missed(announced, now)) is not None:
         problems += (RowProblem(missed.code, missed.severity.name.lower(), missed.message),)
     return row if problems == row.problems else msgspec.structs.replace(row, problems=problems)
+
+
+def first_missed_deadline(status: Status, health: Health) -> datetime | None:
+    """Return the deadline of an earlier window since which the server has not been back.
+
+    Every window gives status a new deadline and condition Late a new date, so only the history keeps the first.
+    """
+    if not health.problems or not status.has_objects:
+        return None
+    # A Machine that a hold kept into the next window is rightly lent there. One whose removal is stuck is not.
+    since = status.created if health.late and not health.wanted else status.shutdown_requested
+    history = None if since is None else read_history(status.raw.get("history"))
+    detail = None if history is None else read_detail(history.detail)
+    if since is None or detail is None:
+        return None
+    missed = (lent.back for lent in detail.kept() if lent.back is not None and lent.late_seconds)
+    return min((deadline for deadline in missed if deadline >= since), default=None)
+
+
+def _with_unreported_lateness(row: MachineRow, now: datetime) -> MachineRow:
+    if row.late or row.due_back is None or now.timestamp() < row.due_back:
+        return row
+    late = unreported_lateness(Deadline(gone_by=_instant(row.due_back)), now, held=row.paused)
+    if late is None:
+        return row
+    others = (each for each in row.problems if each.code != Code.AT_RISK)
+    problems = (RowProblem(late.code, late.severity.name.lower(), late.message), *others)
+    return msgspec.structs.replace(
+        row, problems=problems, late=late.reason, late_since=row.due_back, lateness=late.message
+    )
 
 
 def _instant(seconds: int | None) -> datetime | None:
