@@ -5,13 +5,15 @@ from __future__ import annotations
 from collections.abc import Mapping
 from dataclasses import replace as replace_fields
 from datetime import datetime
-from typing import Any, NamedTuple
+from itertools import islice
+from typing import Any, Final, NamedTuple
 
 import msgspec
 
 from fivespot.api import Reason
 from fivespot.contract.reclaim import Reclaim
 from fivespot.controllers.scheduledmachine import read_duration, read_handback, read_shortest_grace
+from fivespot.lending.bookings import MAX_RECLAIMS
 from fivespot.lending.control_inputs import (
     UNDISTURBED,
     OwnControls,
@@ -27,6 +29,9 @@ from fivespot.lending.health import Code, Health, State, health_of
 from fivespot.lending.status import Status, read_instant, text_at, value_at
 from fivespot.providers.references import section
 from fivespot.runtime.objects import replace
+
+_MOST_RECLAIMS: Final = 4 * MAX_RECLAIMS
+"""Only those who add a reclaim check the limit, so an object can hold thousands. The earliest are foreseen."""
 
 
 class EarlyDrain(NamedTuple):
@@ -103,7 +108,7 @@ def read_situation(
     if own.reclaims:
         # Machines that were reclaimed together differ only in the Node that each reclaim remembers.
         current = (replace_fields(reclaim, node="") for reclaim in own.reclaims if not reclaim.expired(now))
-        own = replace(own, reclaims=tuple(current))
+        own = replace(own, reclaims=tuple(islice(current, _MOST_RECLAIMS)))
 
     want = status.decided_by
     running = _is_running(status, health)

@@ -5,7 +5,7 @@ from __future__ import annotations
 import asyncio
 from collections import OrderedDict
 from dataclasses import dataclass
-from itertools import count
+from itertools import count, islice
 from typing import Final, NamedTuple
 
 from fivespot.forecast.situation import Situation
@@ -18,6 +18,8 @@ from .outlook import outlook_id
 
 _WINDOWS_PER_UPDATE: Final = 2_000
 """The work before one update of a stream. A fleet in which every machine differs gets its forecasts gradually."""
+_MOST_NAMES: Final = 4
+"""Blocking names that are read for one key of a server. A copied address can give it thousands."""
 _FRESH_SECONDS: Final = 60.0
 """A forecast counts from the instant at which it was made. An older one is made again when a machine joins it."""
 
@@ -105,7 +107,7 @@ class MachineForecasts:
     def _other_names(self, row: MachineRow) -> tuple[tuple[str, Situation], ...]:
         others: dict[str, Situation] = {}
         for key in row.server_searches:
-            others |= self._blocking.get((row.namespace, key), {})
+            others.update(islice(self._blocking.get((row.namespace, key), {}).items(), _MOST_NAMES))
         others.pop(row.name, None)
         return tuple(sorted(others.items()))
 
