@@ -10,7 +10,7 @@ from typing import Any, Final, NamedTuple
 
 import msgspec
 
-from fivespot.api import Reason
+from fivespot.api import ConditionType, Reason
 from fivespot.contract.reclaim import Reclaim
 from fivespot.controllers.scheduledmachine import read_duration, read_handback, read_shortest_grace
 from fivespot.lending.bookings import MAX_RECLAIMS
@@ -128,6 +128,9 @@ def read_situation(
 
 
 def _is_running(status: Status, health: Health) -> bool:
+    # A Machine that was deleted just before a freeze counts as lent while its Node is ready, but cannot be kept.
+    if status.condition(ConditionType.RECONCILING).reason in (Reason.NODE_DRAINING, Reason.EMERGENCY_RECLAIM):
+        return False
     if health.lent:
         return True
     # An unwanted Machine whose Node is not ready counts as draining, even while a freeze postpones its deletion.

@@ -15,6 +15,7 @@ from structlog.testing import capture_logs
 
 from fivespot.api.names import ANNOTATION_PAUSED
 from fivespot.contract.reclaim import ANNOTATION_EMERGENCY, Reclaim
+from fivespot.controllers import workload
 from fivespot.controllers.scheduledmachine import MachineSettings, Restrictions
 from fivespot.lending.controls import ORDER
 from fivespot.lending.pause import Pause
@@ -147,7 +148,15 @@ SET_CONTROL = {
 def hour(rig, request):
     rig.delete()
     hour = Hour(rig, random.Random(request.node.callspec.id))
+
+    # The workload controllers end an emergency at the next opening. There is no kubeconfig for them to connect with.
+    def add_workload_controllers(manager):
+        workload.add_controllers(manager, workload.WorkloadSettings(namespaces=(rig.namespace,)))
+
+    stack = AsyncExitStack()
+    rig.do(stack.enter_async_context(rig.cluster.manager(name="workload", setup=add_workload_controllers)))
     yield hour
+    rig.do(stack.aclose())
     hour.stop(None)
     rig.pause_cluster(on=False)
     for machine in (hour.desk, hour.twin):
