@@ -179,6 +179,10 @@ class PacedLoop(asyncio.SelectorEventLoop):
     def time(self) -> float:
         return self._paced.now
 
+    async def shutdown_default_executor(self, timeout: float | None = None) -> None:
+        """Wait for the threads without a limit: from Python 3.13 on, the limit would run out in virtual time."""
+        await super().shutdown_default_executor()
+
     @property
     def speed(self) -> float:
         """Virtual seconds in a real one; it may be changed while the loop runs."""

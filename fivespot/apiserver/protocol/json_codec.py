@@ -48,12 +48,21 @@ def decode_json(text: bytes | str) -> Any:
     :raises DepthError: it has more than :data:`DEPTH_LIMIT` levels.
     :raises ValueError: it is not valid JSON.
     """
+    # Python's own limit of recursion lies below or above this one, depending on its version.
+    if _is_too_deep(text):
+        raise DepthError("exceeded max depth")
     try:
         return msgspec.json.decode(text)
     except RecursionError:
-        if depth_of(text) > DEPTH_LIMIT:
-            raise DepthError("exceeded max depth") from None
-    return _Decoder(text.decode() if isinstance(text, bytes) else text).decode()
+        return _Decoder(text.decode() if isinstance(text, bytes) else text).decode()
+
+
+def _is_too_deep(text: bytes | str) -> bool:
+    """Whether a text exceeds the limit. Few have enough brackets for that, and only those are scanned."""
+    if len(text) <= DEPTH_LIMIT:
+        return False
+    raw = text.encode() if isinstance(text, str) else bytes(text)
+    return raw.count(b"[") + raw.count(b"{") > DEPTH_LIMIT and depth_of(raw) > DEPTH_LIMIT
 
 
 class _Decoder:

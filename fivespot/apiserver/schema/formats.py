@@ -18,7 +18,7 @@ _UNITS: Final = {
     ("ns", "nano"): 1e-9, ("us", "µs", "micro"): 1e-6, ("ms", "milli"): 1e-3, ("s", "sec"): 1, ("m", "min"): 60,
     ("h", "hr", "hour"): 3600, ("d", "day"): 86_400, ("w", "wk", "week"): 604_800,
 }  # fmt: skip
-_TIME: Final = re.compile(r"\d{4}-\d\d-\d\d[Tt]\d\d:\d\d:\d\d(?:\.\d+)?(?:[Zz]|[-+]\d\d:\d\d)")
+_TIME: Final = re.compile(r"\d{4}-\d\d-\d\d[Tt](?:[01]\d|2[0-3]):\d\d:\d\d(?:\.\d+)?(?:[Zz]|[-+]\d\d:\d\d)")
 _MICRO: Final = re.compile(r".*\.\d{6}(?:[Zz]|[-+]\d\d:\d\d)")
 _HOST: Final = re.compile(
     r"[A-Za-z0-9](?:-?[A-Za-z0-9]{0,62})|(?:[A-Za-z0-9](?:[A-Za-z0-9-]{0,61}[A-Za-z0-9])?\.)+[A-Za-z]{2,63}"

@@ -36,6 +36,9 @@ def parse_rfc3339(text: str) -> datetime:
     if match is None:
         raise ValueError(f"{text[:64]!r} is not an RFC 3339 timestamp such as 2027-01-31T06:00:00Z")
     date, time, fraction, offset = match.groups()
+    # From 3.14 on, Python reads 24:00 as the next midnight. RFC 3339 and the API server do not.
+    if time.startswith("24"):
+        raise ValueError("hour must be in 0..23")
     zone = "+00:00" if offset in "Zz" else offset
     try:
         return datetime.fromisoformat(f"{date}T{time}{(fraction or '')[:_MICROSECONDS]}{zone}").astimezone(UTC)

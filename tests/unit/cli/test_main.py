@@ -275,12 +275,9 @@ def test_logs_are_text_on_a_terminal_and_json_elsewhere(
 def test_the_help_of_no_command_imports_an_implementation() -> None:
     code = """
 import sys
-from datetime import timedelta
-from operator import attrgetter
-from click.testing import CliRunner
 from fivespot.cli.main import cli
 for command in [[], ["override", "set"], *([name] for name in cli.list_commands(None))]:
-    assert CliRunner().invoke(cli, [*command, "--help"]).exit_code == 0, command
+    assert cli.main([*command, "--help"], standalone_mode=False) == 0, command
     heavy = {"asyncio", "msgspec", "pydantic", "structlog", "yaml"} & set(sys.modules)
     assert not heavy, (command, heavy)
 """

@@ -10,6 +10,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from fivespot.contract import Resolved, Unresolved, clean, cut_provider, read_provider
+from support.nesting import UNDECODABLE_DEPTH
 
 
 def read(status: Any) -> Resolved | Unresolved:
@@ -142,7 +143,7 @@ def test_at_most_a_kilobyte_of_a_providers_texts_is_kept() -> None:
 
 
 def test_a_status_nested_beyond_reason_does_not_raise() -> None:
-    raw = b'{"status":{"active":true,"conditions":' + b"[" * 100_000 + b"]" * 100_000 + b"}}"
+    raw = b'{"status":{"active":true,"conditions":' + b"[" * UNDECODABLE_DEPTH + b"]" * UNDECODABLE_DEPTH + b"}}"
     assert isinstance(read_provider(cut_provider(raw), name="n", generation=1), Unresolved)
 
 

@@ -14,12 +14,13 @@ from fivespot.runtime.errors import ForbiddenError, ProtocolError
 from fivespot.runtime.manager.debug import informers
 from fivespot.runtime.objects import METADATA, Change, Key, Projection, merge_patch
 from fivespot.runtime.telemetry import Metrics
+from support.nesting import UNDECODABLE_DEPTH
 
 from .fakes import PAGED, WIDGETS, Recorder, Server, failing, make_cache, make_client, settle, status
 
 pytestmark = pytest.mark.virtual_time
 
-DEEP = msgspec.Raw(b'{"x":%b%b}' % (b"[" * 20_000, b"]" * 20_000))
+DEEP = msgspec.Raw(b'{"x":%b%b}' % (b"[" * UNDECODABLE_DEPTH, b"]" * UNDECODABLE_DEPTH))
 LONG_INTEGER = msgspec.Raw(b'{"x":%b}' % (b"1" * 5_000))
 NO_JSON = msgspec.Raw(b'{"x":nul}')
 BAD = [DEEP, LONG_INTEGER, NO_JSON]
@@ -135,7 +136,9 @@ async def test_nobody_needs_the_name_of_what_cannot_be_read(server: Server) -> N
         await informer.wait_synced()
         await settle()
         server.tell({"type": "MODIFIED", "object": {"metadata": {"name": ["x"]}}})
-        server.tell(b'{"type":"ADDED","object":{"metadata":%b}}' % (b"[" * 20_000 + b"]" * 20_000))
+        server.tell(
+            b'{"type":"ADDED","object":{"metadata":%b}}' % (b"[" * UNDECODABLE_DEPTH + b"]" * UNDECODABLE_DEPTH)
+        )
         server.put(WIDGETS, "new")
         await settle()
         assert names(informer) == ["a", "bad", "c", "new"]

@@ -23,9 +23,10 @@ from fivespot.runtime.objects import (
     members,
     parse_version,
 )
+from support.nesting import UNDECODABLE_DEPTH
 
-DEEP = b"[" * 20_000 + b"]" * 20_000
-DEEP_MAPS = b'{"a":' * 20_000 + b"1" + b"}" * 20_000
+DEEP = b"[" * UNDECODABLE_DEPTH + b"]" * UNDECODABLE_DEPTH
+DEEP_MAPS = b'{"a":' * UNDECODABLE_DEPTH + b"1" + b"}" * UNDECODABLE_DEPTH
 LONG_INTEGER = b"1" * 5_000
 META = b'"metadata":{"name":"n","namespace":"ns","uid":"u","resourceVersion":"7","labels":{"a":"b"}}'
 
@@ -166,7 +167,9 @@ def test_a_version_is_a_number_of_64_bits_without_leading_zeros(text: str) -> No
 
 
 @pytest.mark.parametrize(
-    "deep", [DEEP, DEEP_MAPS, b'["]\\"}\\\\",' * 20_000 + b"1" + b"]" * 20_000], ids=["lists", "maps", "strings"]
+    "deep",
+    [DEEP, DEEP_MAPS, b'["]\\"}\\\\",' * UNDECODABLE_DEPTH + b"1" + b"]" * UNDECODABLE_DEPTH],
+    ids=["lists", "maps", "strings"],
 )
 def test_truncation_keeps_everything_beside_the_deep_values(deep: bytes) -> None:
     wide = [["[" * length] for length in range(200)]
