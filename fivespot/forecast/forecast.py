@@ -10,11 +10,13 @@ from collections.abc import Callable
 from dataclasses import dataclass, replace
 from datetime import datetime, timedelta
 from itertools import zip_longest
-from typing import Final
+from typing import TYPE_CHECKING, Final
 
-from fivespot.providers.sdk import EventNote, Verdict
 from fivespot.runtime import ConfigError, FivespotError
 from fivespot.runtime.objects import rfc3339
+
+if TYPE_CHECKING:  # hold and why start faster without the SDK
+    from fivespot.providers.sdk import EventNote, Verdict
 
 LIMIT: Final = 20_000
 """The most decisions for one schedule: some seconds of work. Hourly changes for two years need fewer."""

@@ -26,8 +26,7 @@ from fivespot.lending.control_inputs import (
 from fivespot.lending.controls import Want
 from fivespot.lending.deadline import DeadlineTerms
 from fivespot.lending.health import Code, Health, State, health_of
-from fivespot.lending.status import Status, read_instant, text_at, value_at
-from fivespot.providers.references import section
+from fivespot.lending.status import Status, mapping_at, read_instant, text_at, value_at
 from fivespot.runtime.objects import replace
 
 _MOST_RECLAIMS: Final = 4 * MAX_RECLAIMS
@@ -80,12 +79,12 @@ class Situation(msgspec.Struct, frozen=True, kw_only=True):
 
 def situation_of(body: Mapping[str, Any], now: datetime) -> Situation:
     """Read a ScheduledMachine from a cluster or a file."""
-    written = section(section(body, "metadata"), "annotations")
+    written = mapping_at(body, "metadata", "annotations")
     annotations = {name: value for name, value in written.items() if isinstance(value, str)}
     status = Status(body.get("status"))
     health = health_of(status, value_at(body, "metadata", "generation"))
     deleting = bool(value_at(body, "metadata", "deletionTimestamp"))
-    return read_situation(section(body, "spec"), annotations, status, health, now, deleting=deleting)
+    return read_situation(mapping_at(body, "spec"), annotations, status, health, now, deleting=deleting)
 
 
 def read_situation(

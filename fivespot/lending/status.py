@@ -36,6 +36,12 @@ def items_at(body: object, *path: str) -> list[Any]:
     return value if isinstance(value, list) else []
 
 
+def mapping_at(body: object, *path: str) -> Mapping[str, Any]:
+    """Return the mapping at a path; empty if there is none."""
+    value = value_at(body, *path)
+    return value if isinstance(value, Mapping) else {}
+
+
 def read_instant(value: object) -> datetime | None:
     """Parse an RFC 3339 instant, in UTC; None for anything else."""
     try:
