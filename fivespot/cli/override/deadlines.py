@@ -39,7 +39,7 @@ async def deadline_warning(session: Session, schedule: ScheduleId, close: dateti
     return (
         f"{count(len(hurried), 'lent machine')} may miss the deadline or get a shorter drain ({listed(hurried)}), "
         f"because spec.handback needs {minutes}m of notice before a close. "
-        "To take machines back with their whole drain, use fivespot reclaim instead."
+        f"To take machines back with their whole drain, use: fivespot reclaim {schedule} --for DURATION"
     )
 
 

@@ -86,7 +86,7 @@ class MachineTimeline:
         """Yield the text, with styles for a terminal."""
         title = click.style(self.label, bold=True)
         if (handback := self.group.situation.terms.handback) is not None:
-            title += f": gone {f'{length(handback.deadline)} after' if handback.deadline else 'at'} the close"
+            title += f": due back {f'{length(handback.deadline)} after' if handback.deadline else 'at'} the close"
         yield title
         if self.note:
             yield click.style(f"{self.note[0].upper()}{self.note[1:]}", fg="yellow")

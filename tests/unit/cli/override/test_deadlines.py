@@ -55,3 +55,12 @@ def test_the_machines_of_a_schedule_that_builds_on_it_are_named(lent):
     lent.patch(spec={"schedule": {"name": "team"}})
     lent.wait(15)
     assert "web" in lent.json(f"override set {SCHEDULE} --off --for 1h")["warning"]
+
+
+def test_the_command_that_it_suggests_takes_the_machine_back_on_time(lent):
+    warning = lent.json(f"override set {SCHEDULE} --off --for 1h --dry-run")["warning"]
+    lent.run(warning.rpartition("fivespot ")[2].replace("DURATION", "1h"))
+    lent.wait(15 * 60)
+    assert "machineRef" not in lent.status
+    total = lent.json("report")["total"]
+    assert (total["handbacks"], total["lateHandbacks"]) == (1, 0)
