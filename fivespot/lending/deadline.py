@@ -22,7 +22,10 @@ kill switch and a deletion set none, but their grace and drain do not run past a
 
 A deadline says when the machine is to go, and :mod:`.controls` says whether it may. The administrator's stop and a
 pause keep a machine past any deadline; a hold keeps it past a close, but not past a booking. The deadline does not
-move for them, so the machine is then late.
+move for them, so the machine is then late. Its grace period runs meanwhile, and does not begin again afterwards.
+
+A schedule that is still failing when the hand-back is due also keeps the machine, unless ``onScheduleFailure`` is
+``HandBack``. An override needs no rule here, because it only changes what the schedule reports and announces.
 
 :func:`deadline_of` computes the value from what the controller sees, :func:`planned_deadline` gives that of a future
 window, and :func:`reported_deadline` reads it back from a status.
@@ -55,7 +58,7 @@ class DeadlineState(StrEnum):
     """How near a deadline is, and how sure."""
 
     NONE = "none"
-    """Neither a close nor a booking is known, as under a switch that is on."""
+    """Neither a close nor a booking is known, as under a ManualSchedule that is on."""
     ANNOUNCED = "announced"
     """It lies ahead. It follows if the close or the booking is moved or withdrawn."""
     UNCONFIRMED = "unconfirmed"
@@ -114,7 +117,7 @@ def booking_terms(handback: Handback | None) -> Handback:
 class DeadlineTerms(msgspec.Struct, frozen=True, kw_only=True):
     """The settings from which the instants of a hand-back follow.
 
-    Where time is short, as when a switch is turned off without notice, the grace period gives way first, down to the
+    Where time is short, as when a schedule closes without notice, the grace period gives way first, down to the
     administrator's shortest. The drain gives way next, down to ``minDrain``. After that the deadline is missed.
     """
 
@@ -373,7 +376,7 @@ def _went_early(facts: DeadlineFacts, report: _Report) -> bool:
         return False
     if last.want == Want.HANDING_BACK:
         return True
-    # A reclaim or a switch that came during the hand-back has replaced the reason in status. The start of the drain
+    # A control such as a reclaim came during the hand-back and replaced the reason in status. The start of the drain
     # still tells that it was for the close, so ending that reclaim does not bring the machine back.
     if last.want not in _OUTRANK_SCHEDULE or last.drain_start is None or facts.now < last.drain_start:
         return False
