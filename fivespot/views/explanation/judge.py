@@ -12,8 +12,7 @@ from fivespot.controllers.scheduledmachine import Answers, Inputs, Plan, Snapsho
 from fivespot.forecast.situation import Situation, read_situation
 from fivespot.lending.health import health_of
 from fivespot.lending.kinds import SCHEDULED_MACHINES
-from fivespot.lending.status import Status, read_instant, value_at
-from fivespot.providers.references import section
+from fivespot.lending.status import Status, mapping_at, read_instant, value_at
 from fivespot.runtime import (
     Client,
     Clock,
@@ -59,7 +58,7 @@ class Evaluated:
         """The input of its forecast, by the status that the controller would report."""
         head = self.snapshot.head
         health = health_of(self.status, head.generation)
-        spec = section(self.body, "spec")
+        spec = mapping_at(self.body, "spec")
         return read_situation(spec, head.annotations, self.status, health, self.snapshot.now, deleting=head.deleting)
 
     @property
