@@ -8,7 +8,7 @@ import pytest
 from fivespot.contract.handback import Handback
 from fivespot.controllers.scheduledmachine.decide import late
 from fivespot.controllers.scheduledmachine.observe import servers, snapshot
-from fivespot.lending import deadline
+from fivespot.lending import control_inputs, deadline
 from fivespot.lending.controls import rule
 from support.sweeps import first
 
@@ -16,11 +16,11 @@ from .life_day import LifeDay
 
 
 def ignored(**controls):
-    return snapshot, "rule", lambda now: rule(msgspec.structs.replace(now, **controls))
+    return control_inputs, "rule", lambda now: rule(msgspec.structs.replace(now, **controls))
 
 
 def ruled(**answers):
-    return snapshot, "rule", lambda now: msgspec.structs.replace(rule(now), **answers)
+    return control_inputs, "rule", lambda now: msgspec.structs.replace(rule(now), **answers)
 
 
 def never_failed(facts, *rest, right=deadline._before_close):
