@@ -35,12 +35,12 @@ def parse_rfc3339(text: str) -> datetime:
     match = _TIMESTAMP.fullmatch(text)
     if match is None:
         raise ValueError(f"{text[:64]!r} is not an RFC 3339 timestamp such as 2027-01-31T06:00:00Z")
-    date, time, fraction, offset = match.groups()
+    date, time_of_day, fraction, offset = match.groups()
     # From 3.14 on, Python reads 24:00 as the next midnight. RFC 3339 and the API server do not.
-    if time.startswith("24"):
+    if time_of_day.startswith("24"):
         raise ValueError("hour must be in 0..23")
     zone = "+00:00" if offset in "Zz" else offset
     try:
-        return datetime.fromisoformat(f"{date}T{time}{(fraction or '')[:_MICROSECONDS]}{zone}").astimezone(UTC)
+        return datetime.fromisoformat(f"{date}T{time_of_day}{(fraction or '')[:_MICROSECONDS]}{zone}").astimezone(UTC)
     except OverflowError:
         raise ValueError(f"{text[:64]!r} lies outside the years 1 to 9999") from None
