@@ -105,6 +105,7 @@ async def test_a_server_that_is_overdue_through_the_next_window_names_its_first_
         assert "23:45 yesterday" in standing["title"]
 
 
+@pytest.mark.contract("B15.5")
 async def test_a_server_is_not_back_while_a_machine_of_its_former_name_is_on_it(night):
     await add_schedule(night.system, "night", windows=[{"days": ["mon"], "start": "00:00", "end": "00:40"}])
     await add_machine(night.system, "old", "night", hostID="sn")

@@ -27,7 +27,7 @@ from support.rig import is_deleting
 from support.ui_fleet import HOURS
 from unit.controllers.scheduledmachine.limits.leases import lease
 
-pytestmark = pytest.mark.contract("C15", "A6")
+pytestmark = pytest.mark.contract("C15", "C19", "A6")
 
 SEEDS = range(int(os.environ.get("FIVESPOT_FORECAST_SEEDS", "2")))
 MINUTES = 60
