@@ -99,6 +99,47 @@ class RefusedRequest(ApiModel):
     """Resource of the request, with its group."""
 
 
+class LentServer(ApiModel):
+    """The server of one Machine."""
+
+    machine_uid: Annotated[str | None, Field(alias="machineUID")] = None
+    """Uid of the Machine."""
+    server: str | None = None
+    """The hostID and address that the Machine was made for, as JSON."""
+    provider_id: Annotated[str | None, Field(alias="providerID")] = None
+    """Identity of a server that a pool has chosen."""
+
+
+class HostStatus(LentServer):
+    """The evidence about the server of the present or last Machine."""
+
+    guarded: bool | None = None
+    """Whether the Machine was created with the guard."""
+    doubt: str | None = None
+    """NodeNotReady or NoReceipt: why the hand-back would not be confirmed if the Machine were gone now."""
+    stop_time: Timestamp | None = None
+    """Time at which the guard frees the host, as last sent. Absent while the host has no time of its own."""
+    vacated_time: Timestamp | None = None
+    """Time at which the host was free, by the guard's receipt."""
+    vacated_cause: str | None = None
+    """The cause in that receipt, such as drained, deadline or take-back."""
+    window_start: Timestamp | None = None
+    """Time from which the host has been guarded in the schedule's present window. Absent once that has closed."""
+    window_close: Timestamp | None = None
+    """The announced close of that window."""
+    kept_by_owner: bool | None = None
+    """True if the host has ended the lending itself, so that it is not lent again in that window."""
+
+
+class UnconfirmedHandback(LentServer):
+    """A Machine that is gone, and whose jobs may still run."""
+
+    reason: str | None = None
+    """NodeNotReady or NoReceipt."""
+    since: Timestamp | None = None
+    """Time at which the Machine was seen to be gone."""
+
+
 class ScheduledMachineStatus(ApiModel):
     """The observed state of the machine, and the reason for it."""
 
@@ -109,7 +150,7 @@ class ScheduledMachineStatus(ApiModel):
     conditions: Conditions | None = None
     """Ready: settled as wanted. MachineReady: the machine's node is ready. SpotScheduleResolved: the schedule can be
     read. Scheduled: whether a machine is wanted, and who decided. Launchable: the next opening would work. Late:
-    it is not ready, or not gone, in time."""
+    it is not ready, or not gone, in time. HostVacated: what is known of the server itself."""
     in_schedule: bool | None = None
     """The schedule's verdict, before enabled and killSwitch are considered."""
     ready: bool | None = None
@@ -142,6 +183,11 @@ class ScheduledMachineStatus(ApiModel):
     """Time at which the drain for that close or a booking begins, or began. Absent under a hold without an end."""
     handback_deadline: Timestamp | None = None
     """Time by which the machine must be gone."""
+    host: HostStatus | None = None
+    """Evidence about the server itself. Absent without the guard, unless the node is not Ready."""
+    unconfirmed_handbacks: list[UnconfirmedHandback] | None = None
+    """Hand-backs that are not confirmed, oldest first. Each stays until its server has joined again, or until the
+    annotation 5spot.finos.org/handback-confirmed has its machineUID."""
     booked_from: Timestamp | None = None
     """Start of the server's first booking that is in force or still to come."""
     booked_until: Timestamp | None = None

@@ -55,6 +55,8 @@ LABEL_MINUTES_LEFT: Final = "5spot.node.cluster.x-k8s.io/minutes-left"
 """With ``spec.handback.announce``, on the Machine and its Node: at least so many minutes remain until the drain."""
 LABEL_UNTIL: Final = "5spot.node.cluster.x-k8s.io/until"
 """Beside it: the start of the drain in Unix seconds."""
+LABEL_STOP_AT: Final = "5spot.node.cluster.x-k8s.io/stop-at"
+"""On a guarded Machine and its Node: when the guard frees the host."""
 LABEL_CLUSTER: Final = "cluster.x-k8s.io/cluster-name"
 LABEL_AGGREGATE: Final = f"{GROUP}/aggregate-to-controller"
 """A ClusterRole with this label set to "true" adds its rules to the machine controller's."""
@@ -95,6 +97,12 @@ ANNOTATION_RECONCILERS: Final = f"{GROUP}/reconcilers"
 """Ours, on a Lease: the holder's reconcilers, so that deployments which share a Lease by mistake notice it."""
 ANNOTATION_STOP: Final = f"{GROUP}/stop"
 """Ours, on the manager's Lease: while it is there nothing is created or deleted, kill switches excepted."""
+ANNOTATION_GUARD: Final = f"{GROUP}/guard"
+"""Ours, on a bootstrap object and its Machine: they were created with the guard, and with which settings."""
+ANNOTATION_RECEIPT_HOOK: Final = "pre-terminate.delete.hook.machine.cluster.x-k8s.io/fivespot"
+"""Ours, on a guarded Machine that is being deleted: Cluster API keeps its infrastructure while it is there."""
+ANNOTATION_CONFIRMED: Final = f"{GROUP}/handback-confirmed"
+"""Ours, on a ScheduledMachine: the uid of the one Machine whose hand-back a person confirms."""
 ANNOTATION_PAUSED: Final = "cluster.x-k8s.io/paused"
 
 NO_BOOTSTRAP_DATA: Final = "5spot-no-bootstrap-data"
@@ -175,6 +183,7 @@ class ConditionType(StrEnum):
     KATA_CONFIGURED = "KataConfigured"
     RECLAIM_ARMED = "ReclaimArmed"
     NODE_RETURNED = "NodeReturned"
+    HOST_VACATED = "HostVacated"
 
 
 class Reason(StrEnum):
@@ -259,6 +268,14 @@ class Reason(StrEnum):
     NOT_ADMITTED = "NotAdmitted"
     KATA_UNSUPPORTED = "KataUnsupported"
     KATA_PENDING = "KataPending"
+    GUARDED = "Guarded"
+    GUARD_UNSUPPORTED = "GuardUnsupported"
+    RECEIPT_RECEIVED = "ReceiptReceived"
+    NO_RECEIPT = "NoReceipt"
+    NODE_NOT_READY = "NodeNotReady"
+    HANDBACK_NOT_CONFIRMED = "HandbackNotConfirmed"
+    HANDBACK_CONFIRMED = "HandbackConfirmed"
+    RESERVE_TOO_SHORT = "ReserveTooShort"
 
 
 class RefusalCode(StrEnum):

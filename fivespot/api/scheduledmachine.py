@@ -207,6 +207,15 @@ class KataReference(ApiModel):
 class HandbackSpec(ApiModel):
     """The time by which the machine is gone after its schedule closes."""
 
+    RULES = (
+        Cel(
+            "!has(self.enforceOnHost) || !self.enforceOnHost"
+            " || (has(self.onScheduleFailure) && self.onScheduleFailure == 'HandBack')",
+            "enforceOnHost needs onScheduleFailure: HandBack, because the host keeps its deadline whatever else fails",
+            check=lambda handback: not handback.enforce_on_host or handback.on_schedule_failure == "HandBack",
+        ),
+    )
+
     deadline: Duration
     """Longest time from the close of the schedule until the machine is gone, such as 15m; 0s means gone at the close.
     If the schedule announces its close, the drain begins early enough; otherwise grace and drain are shortened."""
@@ -222,6 +231,10 @@ class HandbackSpec(ApiModel):
     """True labels the Machine, and through Cluster API its Node, with the time until the drain begins:
     5spot.node.cluster.x-k8s.io/minutes-left, and 5spot.node.cluster.x-k8s.io/until in Unix seconds. A Job asks for
     the time that it needs in a node affinity. The labels are absent while no drain is announced."""
+    enforce_on_host: bool | None = None
+    """True sends a guard to the host with the bootstrap data, from the next join on. It stops the kubelet and the
+    cluster's containers after the drain, or 30 seconds before the deadline even if everything else is down, and
+    confirms that. Needs onScheduleFailure: HandBack, a K0sWorkerConfig or KubeadmConfig, and systemd and curl."""
 
 
 class EmergencyReclaimSpec(ApiModel):

@@ -62,13 +62,16 @@ class Period(msgspec.Struct, gc=False, omit_defaults=True, rename="camel"):
     interrupted: bool = False
     stalled: bool = False
 
-    def judged(self, end: datetime, *, back: datetime | None = None, seen_gone: bool = False) -> Lent:
+    def judged(
+        self, end: datetime, *, back: datetime | None = None, seen_gone: bool = False, confirmed: bool = True
+    ) -> Lent:
         """Return it with its outcomes up to ``end``.
 
         :param back: when its hand-back ended, if it had one.
         :param seen_gone: the manager saw that nothing was left, and would have known had that been late.
+        :param confirmed: nothing suggests that jobs went on running on the server.
         """
-        handback = self._return(handed_back=back is not None, seen_gone=seen_gone)
+        handback = self._return(handed_back=back is not None, seen_gone=seen_gone, confirmed=confirmed)
         late_seconds = None
         if handback is Return.LATE:
             back = self.due or self.gone or self.unwanted
@@ -98,11 +101,13 @@ class Period(msgspec.Struct, gc=False, omit_defaults=True, rename="camel"):
             return Stay.NONE
         return Stay.INTERRUPTED if self.interrupted else Stay.WHOLE
 
-    def _return(self, *, handed_back: bool, seen_gone: bool) -> Return:
+    def _return(self, *, handed_back: bool, seen_gone: bool, confirmed: bool) -> Return:
         if self.late_handback:
             return Return.LATE
         if not handed_back:
             return Return.NONE
+        if not confirmed:
+            return Return.NOT_CONFIRMED
         return Return.ON_TIME if seen_gone else Return.UNSEEN
 
     @property

@@ -52,6 +52,8 @@ class Return(Enum):
     LATE = auto()
     UNSEEN = auto()
     """It was not seen late, but neither was it seen gone in time."""
+    NOT_CONFIRMED = auto()
+    """Its objects were gone in time, but jobs may have gone on running on the server."""
 
 
 Outcome: TypeAlias = Start | Stay | Return
@@ -71,6 +73,7 @@ MARKS: Final[Mapping[Outcome, Mark]] = {
     Start.MISSED: Mark("m", "missed_starts"),
     Stay.INTERRUPTED: Mark("i", "interrupted_stays"),
     Return.UNSEEN: Mark("u", "unseen_handbacks"),
+    Return.NOT_CONFIRMED: Mark("n", "unconfirmed_handbacks"),
 }
 """The final outcomes that a period's own line cannot tell. It has the times, and whether they were late."""
 
@@ -103,6 +106,7 @@ class Totals(NamedTuple):
     missed_starts: int = 0
     interrupted_stays: int = 0
     unseen_handbacks: int = 0
+    unconfirmed_handbacks: int = 0
 
     @classmethod
     def read(cls, line: str) -> Totals:

@@ -44,6 +44,8 @@ class Facts(msgspec.Struct, frozen=True, gc=False, kw_only=True):
     :param watched_for: seconds for which this manager has been leading. A longer teardown is no basis for advice.
     :param stalled: its removal needs a person, or did when the stored history was written.
     :param unwatched: if nothing exists any more, it is not known whether it went in time.
+    :param vacated: when the server of the last Machine was free, by its own receipt.
+    :param unconfirmed_since: the time of the latest hand-back that is not confirmed.
     """
 
     now: datetime
@@ -62,6 +64,8 @@ class Facts(msgspec.Struct, frozen=True, gc=False, kw_only=True):
     watched_for: float = math.inf
     stalled: bool = False
     unwatched: bool = False
+    vacated: datetime | None = None
+    unconfirmed_since: datetime | None = None
 
 
 def advance(stored: object, facts: Facts) -> dict[str, Any]:
@@ -199,16 +203,25 @@ class _Update:
         now = self._now
         deadline = self._facts.deadline
         existed = period.unwanted is not None or period.ready_since is not None
-        if existed and period.gone and deadline is not None and now > deadline:
+        vacated = self._facts.vacated
+        if vacated is not None and not (existed and period.wanted <= vacated <= now):
+            vacated = None
+        back = vacated or now
+        if existed and period.gone and deadline is not None and back > deadline:
             self._note_late_handback(period)
+        counted = period.late_handback
         # An inherited removal was counted by the period before. It counts again only if it is late here too.
         handed_back = period.late_handback or (existed and not period.inherits_removal)
         seen_gone = period.gone is not None and not self._facts.unwatched
-        self._count_time_ready(period, now)
-        period.unwanted = period.unwanted or now
+        self._count_time_ready(period, max(back, period.ready_since or back))
+        period.unwanted = min(period.unwanted or back, back)
+        if vacated is not None:
+            self._end_by_receipt(period, vacated)
 
-        lent = period.judged(now, back=now if handed_back else None, seen_gone=seen_gone)
-        if lent.handback not in (Return.NONE, Return.LATE):
+        unconfirmed_since = self._facts.unconfirmed_since
+        confirmed = unconfirmed_since is None or unconfirmed_since <= period.wanted
+        lent = period.judged(back, back=back if handed_back else None, seen_gone=seen_gone, confirmed=confirmed)
+        if handed_back and not counted:
             history.count(Totals(handbacks=1), now)
         if handed_back and seen_gone:
             self._measure_teardown(period)
@@ -216,6 +229,19 @@ class _Update:
         history.append(period)
         history.current = None
         history.updated = now
+
+    def _end_by_receipt(self, period: Period, vacated: datetime) -> None:
+        """Date a hand-back by the server's receipt. After an outage that may show that it was not late after all."""
+        if period.gone is not None:
+            period.gone = vacated
+        if not period.late_handback or period.due is None or vacated > period.due:
+            return
+        period.late_handback = False
+        # Lateness was counted when it was seen, which is between these two instants.
+        for month in (month_of(self._now), month_of(period.due)):
+            if self._history.counted(month).late_handbacks:
+                self._history.count(Totals(late_handbacks=-1), self._now, month)
+                return
 
     def _make_last_handback_late(self) -> None:
         """Count the last hand-back as late, once and in its own month. A period in which nothing existed had none."""

@@ -2,13 +2,14 @@
 
 The table answers three questions. *Is it wanted?* The first cause that applies decides. *May anything move?* Not while
 a freeze above that cause applies. *How fast?* At the fastest pace of all causes that apply, and never past a deadline.
+For a guarded host it answers a fourth: what a freeze does to the time at which the host frees itself.
 """
 
 from __future__ import annotations
 
 from collections.abc import Callable
 from dataclasses import dataclass
-from enum import IntEnum, StrEnum
+from enum import Enum, IntEnum, StrEnum, auto
 from functools import cache
 from typing import Final
 
@@ -26,6 +27,7 @@ class Want(StrEnum):
     RECLAIMED = "Reclaimed"
     TAKEN_BACK = "ServerTakenBack"
     BOOKED = "Booked"
+    STOPPED_ON_HOST = "StoppedOnHost"
     CLUSTER_DELETING = "ClusterDeleting"
     DELETED = "Deleting"
     DISABLED = "ScheduleDisabled"
@@ -51,11 +53,22 @@ class Drain(IntEnum):
     WHOLE = 2
 
 
+class HostTime(Enum):
+    """What a freeze does to the time at which a guarded host frees itself."""
+
+    LIFTED = auto()
+    MOVED = auto()
+    """To the end of the freeze. One without an end lifts it."""
+    UNCHANGED = auto()
+    """No change reaches the host."""
+
+
 class Controls(msgspec.Struct, frozen=True, gc=False, kw_only=True):
     """The state of every control. Only :func:`.control_inputs.ruling_at` builds it.
 
     :param at_once: a reclaim, under whichever name, asks for no grace.
     :param booked: a booking, under whichever name, leaves no more time.
+    :param stopped_on_host: the guard has freed the host before the Machine was deleted, or its owner took it back.
     :param handing_back: a deadline leaves no more time, although the schedule is active.
     """
 
@@ -67,6 +80,7 @@ class Controls(msgspec.Struct, frozen=True, gc=False, kw_only=True):
     taken_back: bool = False
     at_once: bool = False
     booked: bool = False
+    stopped_on_host: bool = False
     held: bool = False
     cluster_deleting: bool = False
     deleting: bool = False
@@ -115,15 +129,24 @@ class Freeze:
     name: str
     applies: Callable[[Controls], bool]
     ends: str
+    host_time: HostTime
 
 
 STOP: Final = Freeze(
-    name="the administrator's stop", applies=lambda now: now.stopped, ends="The annotation on the Lease is removed."
+    name="the administrator's stop",
+    applies=lambda now: now.stopped,
+    ends="The annotation on the Lease is removed.",
+    host_time=HostTime.LIFTED,
 )
 PAUSE: Final = Freeze(
-    name="a pause of its Cluster or Machine", applies=lambda now: now.paused, ends="Cluster API's pause is ended."
+    name="a pause of its Cluster or Machine",
+    applies=lambda now: now.paused,
+    ends="Cluster API's pause is ended.",
+    host_time=HostTime.UNCHANGED,
 )
-HOLD: Final = Freeze(name="a hold", applies=lambda now: now.held, ends="At its end, or by `fivespot release`.")
+HOLD: Final = Freeze(
+    name="a hold", applies=lambda now: now.held, ends="At its end, or by `fivespot release`.", host_time=HostTime.MOVED
+)
 
 ORDER: Final[tuple[Cause | Freeze, ...]] = (
     Cause(
@@ -168,6 +191,19 @@ ORDER: Final[tuple[Cause | Freeze, ...]] = (
         by_schedule=False,
         ends="At its end, or by `fivespot reclaim --end`.",
         undo=("it is reclaimed; to end that", "fivespot reclaim $namespace/$name --end"),
+    ),
+    Cause(
+        name="a take-back or stop on the host",
+        applies=lambda now: now.stopped_on_host,
+        want=Want.STOPPED_ON_HOST,
+        says="{details}",
+        rests_in=Phase.INACTIVE,
+        rests="{details}; it is lent again in the schedule's next window",
+        grace=False,
+        drain=Drain.NONE,
+        blocks_server=True,
+        by_schedule=False,
+        ends="The schedule closes.",
     ),
     Cause(
         name="a reclaim or kill switch under another name of the server",

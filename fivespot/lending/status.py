@@ -14,6 +14,8 @@ from fivespot.api import ConditionType
 from fivespot.contract import clean
 from fivespot.runtime.objects import parse_rfc3339
 
+from .host_status import HostStatus, UnconfirmedHandback, read_host, read_unconfirmed
+
 _TEXT_BYTES: Final = 2048
 
 
@@ -241,6 +243,22 @@ class Status:
     def booked_from(self) -> datetime | None:
         """The start of the server's first booking, under whichever name."""
         return read_instant(self.raw.get("bookedFrom"))
+
+    @property
+    def host(self) -> HostStatus | None:
+        """The evidence about the server of the present or last Machine."""
+        return read_host(self.raw)
+
+    @property
+    def vacated(self) -> datetime | None:
+        """When the server was free, by its guard's receipt. Objects of the machine may be left all the same."""
+        host = self.host
+        return None if host is None else host.vacated_time
+
+    @property
+    def unconfirmed(self) -> tuple[UnconfirmedHandback, ...]:
+        """The hand-backs that are not confirmed, oldest first."""
+        return read_unconfirmed(self.raw)
 
     @property
     def refusal(self) -> RefusedRequest | None:

@@ -487,8 +487,19 @@ spec:
                               in Unix seconds. A Job asks for the time that it needs in a node affinity. The labels
                               are absent while no drain is announced.'
                             type: boolean
+                          enforceOnHost:
+                            description: 'True sends a guard to the host with the bootstrap data, from the next
+                              join on. It stops the kubelet and the cluster''s containers after the drain, or 30
+                              seconds before the deadline even if everything else is down, and confirms that. Needs
+                              onScheduleFailure: HandBack, a K0sWorkerConfig or KubeadmConfig, and systemd and curl.'
+                            type: boolean
                         required:
                         - deadline
+                        x-kubernetes-validations:
+                        - message: 'enforceOnHost needs onScheduleFailure: HandBack, because the host keeps its
+                            deadline whatever else fails'
+                          rule: '!has(self.enforceOnHost) || !self.enforceOnHost || (has(self.onScheduleFailure)
+                            && self.onScheduleFailure == ''HandBack'')'
                       readyTimeout:
                         description: 'Time within which a machine that is wanted must be ready, or it is reported
                           as Late: a duration such as 20m. The default is the manager''s --ready-timeout, 30m unless

@@ -6,23 +6,39 @@ from collections.abc import Iterator
 from typing import Final
 
 from fivespot.contract.reclaim import EMERGENCY_DRAIN
-from fivespot.lending.controls import ORDER, Cause, Drain, Freeze
+from fivespot.lending.controls import ORDER, Cause, Drain, Freeze, HostTime
 
 from .markup import table
 
 _DRAINS: Final = {Drain.NONE: "no drain", Drain.BRIEF: f"a drain of {EMERGENCY_DRAIN.seconds} s", Drain.WHOLE: "drain"}
+_HOST_TIMES: Final = {
+    HostTime.LIFTED: "never",
+    HostTime.MOVED: "no sooner than `minDrain` after its end",
+    HostTime.UNCHANGED: "at the last time that it heard",
+}
 
 
 def controls_reference() -> Iterator[str]:
     """Yield the blocks of the page."""
-    yield table(("Control", "The machine", "How fast it goes", "Reason", "How it ends"), map(_row, ORDER))
+    yield table(
+        ("Control", "The machine", "How fast it goes", "Reason", "How it ends", "A guarded host stops"),
+        map(_row, ORDER),
+    )
 
 
 def _row(row: Cause | Freeze) -> tuple[str, ...]:
     name = row.name[0].upper() + row.name[1:]
     if isinstance(row, Freeze):
-        return name, "stays as it is, whatever the rows below say", "", "", row.ends
+        return name, "stays as it is, whatever the rows below say", "", "", row.ends, _HOST_TIMES[row.host_time]
     if not row.want.down:
-        return name, "is wanted", "", f"`{row.want}`", row.ends
+        return name, "is wanted", "", f"`{row.want}`", row.ends, "at its time"
     effect = "is not wanted, under any name of its server" if row.blocks_server else "is not wanted"
-    return name, effect, f"{'grace' if row.grace else 'no grace'}, {_DRAINS[row.drain]}", f"`{row.want}`", row.ends
+    host = "at once" if row.drain is Drain.NONE else "after the drain, or at its time"
+    return (
+        name,
+        effect,
+        f"{'grace' if row.grace else 'no grace'}, {_DRAINS[row.drain]}",
+        f"`{row.want}`",
+        row.ends,
+        host,
+    )

@@ -8,6 +8,7 @@ conditions:
   UpToDate: The Machine was created from the current spec.
   Launchable: The next opening would create the machine as specified.
   Late: The machine is not ready, or not gone, in time. Absent while it is on time.
+  HostVacated: True if the guard has confirmed that the server is free, False while a guarded server is lent, Unknown while a hand-back is not confirmed. Absent otherwise.
   Reconciling: A change is in progress.
   Stalled: Nothing will change until a person acts.
   Paused: A pause, a hold or an administrator's stop keeps the machine as it is.
@@ -65,6 +66,15 @@ reasons:
   DryRunRefused: The API server refuses one of the three objects.
   FinalizerCleanupTimeout: The deletion of the ScheduledMachine has outlasted its time limit.
   GracePeriodActive: The machine is no longer wanted, and is kept until `status.nextCleanup`.
+  Guarded: The Machine was created with the guard, which has not reported the server free yet.
+  GuardUnsupported: The bootstrap spec cannot be guarded, so no machine is created while `spec.handback.enforceOnHost` is true.
+  HandbackConfirmed: A person has confirmed a hand-back.
+  HandbackNotConfirmed: A Machine is gone, and its jobs may still run on the server. Repeated when the ScheduledMachine is deleted.
+  NoReceipt: The Machine went without a receipt from its guard.
+  NodeNotReady: The node was not Ready before its infrastructure was deleted, so the clean-up may have missed the server.
+  ReceiptReceived: The guard has stopped the kubelet and the cluster's containers. The message says when and why.
+  ReserveTooShort: The wait for the guard's receipt may leave too little of `spec.handback.reserve` for the teardown.
+  StoppedOnHost: The owner took the server back there, or its guard reached the last time that it had heard.
   HandbackAtRisk: The machine is not late yet, but will miss its deadline. The message says what is in the way.
   HandbackOverdue: The machine should be gone, and is not.
   HandingBack: The schedule is about to close, and the machine goes early to keep its deadline, or is not created.

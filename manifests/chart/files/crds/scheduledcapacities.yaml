@@ -537,8 +537,8 @@ spec:
                         type: string
                       periodMarks:
                         description: 'Further outcomes of periods, one a line: the first two words of the period''s
-                          line, and the letters m for a missed start, i for an interrupted stay and u for a return
-                          that was not seen.'
+                          line, and the letters m for a missed start, i for an interrupted stay, u for a return
+                          that was not seen and n for one that was not confirmed.'
                         type: string
                       monthMarks:
                         description: 'Up to 13 months in UTC, one a line: the month, each letter of periodMarks

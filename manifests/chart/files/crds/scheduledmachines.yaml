@@ -432,8 +432,19 @@ spec:
                       in Unix seconds. A Job asks for the time that it needs in a node affinity. The labels are
                       absent while no drain is announced.'
                     type: boolean
+                  enforceOnHost:
+                    description: 'True sends a guard to the host with the bootstrap data, from the next join on.
+                      It stops the kubelet and the cluster''s containers after the drain, or 30 seconds before the
+                      deadline even if everything else is down, and confirms that. Needs onScheduleFailure: HandBack,
+                      a K0sWorkerConfig or KubeadmConfig, and systemd and curl.'
+                    type: boolean
                 required:
                 - deadline
+                x-kubernetes-validations:
+                - message: 'enforceOnHost needs onScheduleFailure: HandBack, because the host keeps its deadline
+                    whatever else fails'
+                  rule: '!has(self.enforceOnHost) || !self.enforceOnHost || (has(self.onScheduleFailure) && self.onScheduleFailure
+                    == ''HandBack'')'
               readyTimeout:
                 description: 'Time within which a machine that is wanted must be ready, or it is reported as Late:
                   a duration such as 20m. The default is the manager''s --ready-timeout, 30m unless it is set.'
@@ -604,7 +615,8 @@ spec:
               conditions:
                 description: 'Ready: settled as wanted. MachineReady: the machine''s node is ready. SpotScheduleResolved:
                   the schedule can be read. Scheduled: whether a machine is wanted, and who decided. Launchable:
-                  the next opening would work. Late: it is not ready, or not gone, in time.'
+                  the next opening would work. Late: it is not ready, or not gone, in time. HostVacated: what is
+                  known of the server itself.'
                 type: array
                 items:
                   description: A condition, as in the Kubernetes API conventions.
@@ -769,6 +781,81 @@ spec:
                 type: string
                 format: date-time
                 maxLength: 64
+              host:
+                description: Evidence about the server itself. Absent without the guard, unless the node is not
+                  Ready.
+                type: object
+                properties:
+                  machineUID:
+                    description: Uid of the Machine.
+                    type: string
+                  server:
+                    description: The hostID and address that the Machine was made for, as JSON.
+                    type: string
+                  providerID:
+                    description: Identity of a server that a pool has chosen.
+                    type: string
+                  guarded:
+                    description: Whether the Machine was created with the guard.
+                    type: boolean
+                  doubt:
+                    description: 'NodeNotReady or NoReceipt: why the hand-back would not be confirmed if the Machine
+                      were gone now.'
+                    type: string
+                  stopTime:
+                    description: Time at which the guard frees the host, as last sent. Absent while the host has
+                      no time of its own.
+                    type: string
+                    format: date-time
+                    maxLength: 64
+                  vacatedTime:
+                    description: Time at which the host was free, by the guard's receipt.
+                    type: string
+                    format: date-time
+                    maxLength: 64
+                  vacatedCause:
+                    description: The cause in that receipt, such as drained, deadline or take-back.
+                    type: string
+                  windowStart:
+                    description: Time from which the host has been guarded in the schedule's present window. Absent
+                      once that has closed.
+                    type: string
+                    format: date-time
+                    maxLength: 64
+                  windowClose:
+                    description: The announced close of that window.
+                    type: string
+                    format: date-time
+                    maxLength: 64
+                  keptByOwner:
+                    description: True if the host has ended the lending itself, so that it is not lent again in
+                      that window.
+                    type: boolean
+              unconfirmedHandbacks:
+                description: Hand-backs that are not confirmed, oldest first. Each stays until its server has joined
+                  again, or until the annotation 5spot.finos.org/handback-confirmed has its machineUID.
+                type: array
+                items:
+                  description: A Machine that is gone, and whose jobs may still run.
+                  type: object
+                  properties:
+                    machineUID:
+                      description: Uid of the Machine.
+                      type: string
+                    server:
+                      description: The hostID and address that the Machine was made for, as JSON.
+                      type: string
+                    providerID:
+                      description: Identity of a server that a pool has chosen.
+                      type: string
+                    reason:
+                      description: NodeNotReady or NoReceipt.
+                      type: string
+                    since:
+                      description: Time at which the Machine was seen to be gone.
+                      type: string
+                      format: date-time
+                      maxLength: 64
               bookedFrom:
                 description: Start of the server's first booking that is in force or still to come.
                 type: string
@@ -985,8 +1072,8 @@ spec:
                         type: string
                       periodMarks:
                         description: 'Further outcomes of periods, one a line: the first two words of the period''s
-                          line, and the letters m for a missed start, i for an interrupted stay and u for a return
-                          that was not seen.'
+                          line, and the letters m for a missed start, i for an interrupted stay, u for a return
+                          that was not seen and n for one that was not confirmed.'
                         type: string
                       monthMarks:
                         description: 'Up to 13 months in UTC, one a line: the month, each letter of periodMarks

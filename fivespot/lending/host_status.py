@@ -1,0 +1,72 @@
+"""What status keeps about a lent server itself: ``status.host`` and ``status.unconfirmedHandbacks``. Pure.
+
+``fivespot.api.machine_status`` describes the fields, and :mod:`.host` says how they change.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from datetime import datetime
+from typing import Annotated, Any, Final, TypeAlias, TypeVar
+
+import msgspec
+
+_Instant: TypeAlias = Annotated[datetime, msgspec.Meta(tz=True)]
+_Word: TypeAlias = Annotated[str, msgspec.Meta(pattern=r"\A[A-Za-z0-9-]{0,64}\Z")]
+_YEARS: Final = range(1970, 9000)
+"""Other years leave no room for arithmetic."""
+
+
+class LentServer(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True, rename="camel"):
+    """The server of one Machine. That of a pool has no name in the spec, and is known by its providerID."""
+
+    machine_uid: _Word = msgspec.field(name="machineUID")
+    server: str = ""
+    provider_id: str = msgspec.field(default="", name="providerID")
+
+    def __post_init__(self) -> None:
+        if any(isinstance(value, datetime) and value.year not in _YEARS for value in msgspec.structs.astuple(self)):
+            raise ValueError("a time is out of range")
+
+
+class HostStatus(LentServer, frozen=True, kw_only=True):
+    """The evidence about the server of the present or last Machine."""
+
+    guarded: bool = False
+    doubt: _Word = ""
+    stop_time: _Instant | None = None
+    vacated_time: _Instant | None = None
+    vacated_cause: _Word = ""
+    window_start: _Instant | None = None
+    window_close: _Instant | None = None
+    kept_by_owner: bool = False
+
+
+class UnconfirmedHandback(LentServer, frozen=True, kw_only=True):
+    """A Machine that is gone, and whose jobs may still run."""
+
+    reason: _Word
+    since: _Instant
+
+
+_Entry = TypeVar("_Entry", bound=LentServer)
+
+
+def read_host(status: Mapping[str, Any]) -> HostStatus | None:
+    """Read ``status.host``; None if it is absent or damaged."""
+    return _read(status["host"], HostStatus) if "host" in status else None
+
+
+def read_unconfirmed(status: Mapping[str, Any]) -> tuple[UnconfirmedHandback, ...]:
+    """Read ``status.unconfirmedHandbacks``, oldest first, without damaged entries."""
+    stored = status.get("unconfirmedHandbacks")
+    if not isinstance(stored, list):
+        return ()
+    return tuple(filter(None, (_read(entry, UnconfirmedHandback) for entry in stored)))
+
+
+def _read(stored: object, type_: type[_Entry]) -> _Entry | None:
+    try:
+        return msgspec.convert(stored, type_)
+    except msgspec.ValidationError:
+        return None
