@@ -18,7 +18,7 @@ from fivespot.runtime import Key, Manager, ManagerSettings, Object
 from fivespot.runtime.manager import ControllerSettings
 
 from .cluster import EmbeddedCluster, RunningManager
-from .clusterapi import SIMULATED, KindFamily, add_providers, cluster_bodies, create_cluster, is_usable
+from .clusterapi import SIMULATED, KindFamily, SimulatedHosts, add_providers, cluster_bodies, create_cluster, is_usable
 from .clusterapi.core import CLUSTERS, CoreSettings, add_core, core_definitions
 
 __all__ = ["EmbeddedSystem"]
@@ -44,6 +44,7 @@ class EmbeddedSystem:
     :param core: timings of the simulated core.
     :param providers: providers beside those of TimeBasedSpotSchedule, CapitalMarketsSchedule and ManualSchedule: your
         own, or other shipped ones such as ``shipped_provider("CompositeSchedule")``.
+    :param hosts: simulate the servers of machines that have an ``address``, and their guards.
     """
 
     def __init__(
@@ -54,12 +55,14 @@ class EmbeddedSystem:
         more_families: Sequence[KindFamily] = (),
         core: CoreSettings | None = None,
         providers: Sequence[Provider[Any]] = (),
+        hosts: SimulatedHosts | None = None,
     ) -> None:
         self._own = cluster is None
         self.cluster = cluster or EmbeddedCluster()
         self.family = family
         self._families = (family, *more_families)
         self._core = core
+        self._hosts = hosts
         self._providers = (*map(shipped_provider, REQUIRED), *providers)
         self._stack = AsyncExitStack()
         self.cluster_api: RunningManager
@@ -85,7 +88,7 @@ class EmbeddedSystem:
 
     def _add_cluster_api(self, manager: Manager) -> None:
         add_core(manager, self._core)
-        add_providers(manager, self._families)
+        add_providers(manager, self._families, hosts=self._hosts)
 
     async def add_cluster(self, namespace: str, name: str = "prod") -> None:
         """Create a Cluster in an existing namespace and wait until its Machines can find their Nodes."""

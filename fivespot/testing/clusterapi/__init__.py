@@ -22,6 +22,8 @@ the Cluster is ready. All waiting is on the manager's clock, which may be virtua
 
 from fivespot._deprecated import keep_old_names
 
+from .host import SimulatedHost
+from .hosts import SimulatedHosts
 from .kinds import (
     SIMULATED,
     SIMULATED_EARLIER,
@@ -57,6 +59,8 @@ __all__ = [
     "LifeScript",
     "MachineScript",
     "NodeScript",
+    "SimulatedHost",
+    "SimulatedHosts",
     "Workload",
     "add_providers",
     "cluster_bodies",

@@ -6,6 +6,7 @@ from collections.abc import Iterable, Mapping
 from contextlib import suppress
 from typing import Any
 
+from fivespot.lending.guard_marks import read_mark
 from fivespot.runtime import (
     DONE,
     AlreadyExistsError,
@@ -22,6 +23,8 @@ from fivespot.runtime import (
 )
 from fivespot.testing._objects import SECRETS, delete_by_name
 
+from .host import SimulatedHost
+from .hosts import SimulatedHosts
 from .kinds import BootstrapScript, KindFamily, LifeScript, MachineScript
 from .lifecycle import (
     BOOTSTRAP,
@@ -48,6 +51,7 @@ from .workload import (
 
 _NODE = "node"
 _NODE_READY = "nodeReady"
+_JOIN_AGAIN = 60.0
 
 
 class BootstrapProvider(SimulatedProvider[BootstrapScript]):
@@ -143,11 +147,19 @@ class MachineProvider(SimulatedProvider[MachineScript]):
     is not registered again: a kubelet registers when it starts.
 
     :param workload: workload cluster of each Cluster; None if it is the management cluster.
+    :param hosts: the servers that machines with an ``address`` join from.
     """
 
-    def __init__(self, family: KindFamily, workload: Workload | None, context: ManagerContext) -> None:
+    def __init__(
+        self,
+        family: KindFamily,
+        workload: Workload | None,
+        context: ManagerContext,
+        hosts: SimulatedHosts | None = None,
+    ) -> None:
         super().__init__(family.machine, MachineScript, family, context, INFRASTRUCTURE)
         self._workload = workload
+        self._hosts = hosts
 
     def blocked_reason(self, obj: Object, script: MachineScript, machine: MachineState | None) -> str:
         bootstrapped = machine is not None and machine.bootstrapped and not machine.without_data
@@ -169,6 +181,9 @@ class MachineProvider(SimulatedProvider[MachineScript]):
     ) -> Result:
         after = dict(status)
         if not self.provisioned.reported(self.family.contract, status):
+            if failure := self._join(obj):
+                await self.write_status(obj, status, status, failure)
+                return Result(requeue_after=_JOIN_AGAIN)
             if script.provider_id is None:
                 patch = merge_patch({"spec": {"providerID": provider_id(obj)}}, obj.head)
                 obj = await self.client.patch(self.resource, obj.key, patch)
@@ -199,14 +214,29 @@ class MachineProvider(SimulatedProvider[MachineScript]):
         return left or None
 
     async def remove(self, obj: Object, script: MachineScript, status: Mapping[str, Any]) -> None:
+        if (host := self._host(obj)) is not None:
+            host.clean_up()
         cluster = cluster_of(obj.head)
         if script.node.remove and cluster is not None and _NODE in status:
             await delete_by_name(self._client_of(cluster), NODES, Key("", status[_NODE]))
+
+    def _host(self, obj: Object) -> SimulatedHost | None:
+        if self._hosts is None or not (address := (obj.decode().get("spec") or {}).get("address")):
+            return None
+        return self._hosts[address]
+
+    def _join(self, obj: Object) -> str:
+        """Join from the machine's server, if it has one; return why that failed, or ""."""
+        host = self._host(obj)
+        machine = None if host is None else self.owning_machine(obj)
+        return "" if host is None or machine is None else host.join(node_name(obj), read_mark(machine.head))
 
     def _client_of(self, cluster: Key) -> Client:
         return self.client if self._workload is None else self._workload(cluster)
 
 
-def build_machines(family: KindFamily, workload: Workload | None, context: ManagerContext) -> Controller:
+def build_machines(
+    family: KindFamily, workload: Workload | None, context: ManagerContext, hosts: SimulatedHosts | None = None
+) -> Controller:
     """The controller of a family's infrastructure machines."""
-    return MachineProvider(family, workload, context).controller
+    return MachineProvider(family, workload, context, hosts).controller

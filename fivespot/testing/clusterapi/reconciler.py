@@ -170,12 +170,17 @@ class SimulatedProvider(Generic[Script]):
 
     def machine(self, obj: Object) -> MachineState | None:
         """The Machine that owns the object; None while none does, or it is not in the cache."""
+        found = self.owning_machine(obj)
+        return None if found is None else read_machine(found)
+
+    def owning_machine(self, obj: Object) -> Object | None:
+        """That Machine as it is stored."""
         owner = machine_owner(obj.head)
         informer = cast("Informer | None", self._machines.informer)
         if owner is None or informer is None:
             return None
         found = informer.get(Key(obj.key.namespace, owner.name))
-        return read_machine(found) if found is not None and found.head.uid == owner.uid else None
+        return found if found is not None and found.head.uid == owner.uid else None
 
     def cluster(self, key: Key | None) -> ClusterState | None:
         """The Cluster, None if it is not in the cache."""

@@ -24,6 +24,7 @@ from fivespot.runtime import (
 )
 from fivespot.testing._objects import SECRETS
 
+from .hosts import SimulatedHosts
 from .kinds import KindFamily, MachineScript, PooledHost, RemoteScript
 from .providers import MachineProvider
 from .workload import Workload
@@ -36,8 +37,14 @@ _FIRST_DELAY, _LONGEST_DELAY = 0.005, 1000.0
 class RemoteMachineProvider(MachineProvider):
     """Follows an object's script once it has all that k0smotron needs. Failures are reported in k0smotron's words."""
 
-    def __init__(self, family: KindFamily, workload: Workload | None, context: ManagerContext) -> None:
-        super().__init__(family, workload, context)
+    def __init__(
+        self,
+        family: KindFamily,
+        workload: Workload | None,
+        context: ManagerContext,
+        hosts: SimulatedHosts | None = None,
+    ) -> None:
+        super().__init__(family, workload, context, hosts)
         self.finalizer = _FINALIZER
 
     def referred_by(self, change: Change) -> Iterable[Key]:
@@ -120,6 +127,8 @@ def _reserved_for(host: Object) -> str:
     return str(status["machineRef"]["name"]) if status.get("reserved") else ""
 
 
-def build_remote_machines(family: KindFamily, workload: Workload | None, context: ManagerContext) -> Controller:
+def build_remote_machines(
+    family: KindFamily, workload: Workload | None, context: ManagerContext, hosts: SimulatedHosts | None = None
+) -> Controller:
     """The controller of a remote family's infrastructure machines."""
-    return RemoteMachineProvider(family, workload, context).controller
+    return RemoteMachineProvider(family, workload, context, hosts).controller

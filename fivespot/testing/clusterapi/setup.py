@@ -9,6 +9,7 @@ from typing import Any, Final, Literal
 from fivespot.runtime import CRDS, Client, Key, Manager, Resource, find_condition
 from fivespot.testing._objects import SECRETS
 
+from .hosts import SimulatedHosts
 from .kinds import CORE_GROUP, SIMULATED, KindFamily
 from .providers import build_bootstraps, build_clusters, build_control_planes, build_machines
 from .remote import build_remote_machines
@@ -27,6 +28,7 @@ def add_providers(
     *,
     kubelet: bool = True,
     workload: Workload | None = None,
+    hosts: SimulatedHosts | None = None,
 ) -> None:
     """Add the four providers of each family to a manager.
 
@@ -34,12 +36,15 @@ def add_providers(
 
     :param kubelet: also simulate the kubelet of simulated Nodes, in the management cluster.
     :param workload: workload cluster of each Cluster; None if it is the management cluster.
+    :param hosts: simulate the servers of machines that have an ``address``, and their guards.
     """
     for family in families:
         manager.add(partial(build_clusters, family))
         manager.add(partial(build_control_planes, family))
         manager.add(partial(build_bootstraps, family))
-        manager.add(partial(build_remote_machines if family.remote else build_machines, family, workload))
+        manager.add(partial(build_remote_machines if family.remote else build_machines, family, workload, hosts=hosts))
+    if hosts is not None:
+        manager.add(hosts.build)
     if kubelet:
         manager.add(build_kubelet)
 

@@ -57,6 +57,10 @@ def node_name(machine: Object) -> str:
 
 def provider_id(machine: Object) -> str:
     """The providerID by which Cluster API finds the Node of a Machine."""
+    spec = machine.decode().get("spec") or {}
+    if spec.get("pool") and spec.get("address"):
+        # As with k0smotron, it tells which host of a pool the Machine has got.
+        return f"simulated:///{machine.key.namespace}/{spec['address']}"
     return f"simulated:///{machine.key.namespace}/{machine.key.name}/{machine.head.uid}"
 
 
@@ -85,20 +89,20 @@ async def register_node(client: Client, body: dict[str, Any]) -> bool:
     return True
 
 
-async def set_node_ready(client: Client, name: str, *, ready: bool, now: datetime) -> None:
+async def set_node_ready(client: Client, name: str, *, ready: bool, now: datetime, why: str = "") -> None:
     """Set the Node's Ready condition, unless the Node was deleted."""
     key = Key("", name)
     try:
         node = await client.get(NODES, key)
-        conditions = _conditions(node.decode().get("status", {}).get("conditions"), ready=ready, now=now)
+        conditions = _conditions(node.decode().get("status", {}).get("conditions"), ready=ready, now=now, why=why)
         await client.patch_status(NODES, node, {"conditions": conditions})
     except NotFoundError:
         return
 
 
-def _conditions(existing: object, *, ready: bool, now: datetime) -> list[dict[str, Any]]:
+def _conditions(existing: object, *, ready: bool, now: datetime, why: str = "") -> list[dict[str, Any]]:
     wanted = [Condition(type_, "False", "KubeletHasSufficient") for type_ in _PRESSURES]
-    shown = Condition("Ready", "True", "KubeletReady") if ready else Condition("Ready", "False", "KubeletNotReady")
+    shown = Condition("Ready", "True", "KubeletReady") if ready else Condition("Ready", "False", "KubeletNotReady", why)
     conditions = set_conditions(existing, [*wanted, shown], generation=0, now=now)
     # Conditions of Nodes have lastHeartbeatTime and no observedGeneration.
     return [

@@ -95,9 +95,9 @@ def next_deletion_step(machine: MachineSnapshot, *, drained: bool, now: datetime
                 if step is not None:
                     message = f"waiting for Node volumes to be detached: {', '.join(machine.node.volumes)}"
                     return DeletionStep(DeletionAction.WAIT, "WaitingForVolumeDetach", message, True, step)
-        hook = _hook(annotations, _PRE_TERMINATE)
-        if hook:
-            return DeletionStep(DeletionAction.WAIT, "WaitingForPreTerminateHook", f"waiting for hooks: {hook}")
+    hook = _hook(annotations, _PRE_TERMINATE)
+    if hook:
+        return DeletionStep(DeletionAction.WAIT, "WaitingForPreTerminateHook", f"waiting for hooks: {hook}")
     for external, slot, action in (
         (machine.infrastructure, "Infrastructure", DeletionAction.DELETE_INFRASTRUCTURE),
         (machine.bootstrap, "Bootstrap", DeletionAction.DELETE_BOOTSTRAP),

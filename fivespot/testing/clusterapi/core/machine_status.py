@@ -186,6 +186,7 @@ def machine_status(
     reason, message = deleting or ("Deleting", "")
     conditions = [
         *parts.values(),
+        _node_ready(parts["NodeHealthy"]),
         Condition("Paused", "False", "NotPaused"),
         Condition("Deleting", "True", reason, message) if going else Condition("Deleting", "False", "NotDeleting"),
         _summary(parts, deleting=message or reason if going else ""),
@@ -223,6 +224,11 @@ def _node_healthy(machine: MachineSnapshot, node: str) -> Condition:
             "NodeHealthy", "False", "NodeDeleted", f"Node {node} has been deleted while the Machine still exists"
         )
     return Condition("NodeHealthy", "Unknown", "NodeInspecting", "waiting for a Node with the providerID to exist")
+
+
+def _node_ready(healthy: Condition) -> Condition:
+    """Simulated Nodes are under no pressure, so NodeReady differs from NodeHealthy only in its names."""
+    return Condition("NodeReady", healthy.status, healthy.reason.replace("Healthy", "Ready"), healthy.message)
 
 
 def _summary(parts: Mapping[str, Condition], *, deleting: str) -> Condition:

@@ -20,6 +20,7 @@ from fivespot.runtime import (
     Resource,
     Result,
     ensure_finalizer,
+    find_condition,
     merge_diff,
     merge_patch,
     owner_reference,
@@ -212,7 +213,10 @@ class MachineCore:
         if (step.slow or in_slow_step(machine)) and (
             left := self._waits.due(obj, _DRAIN, self._settings.drain_interval)
         ):
-            # Between two checks no timeout and no detached volume is noticed.
+            # Between two checks no timeout and no detached volume is noticed, but the Node is mirrored.
+            last = find_condition(machine.status.get("conditions"), "Deleting") or {}
+            deleting = (last.get("reason", step.reason), last.get("message", ""))
+            await self._write_status(obj, machine, machine_status(machine, now=self._clock.now(), deleting=deleting))
             return Result(requeue_after=left)
         if step.action is DeletionAction.DRAIN:
             assert machine.node is not None

@@ -1,0 +1,119 @@
+"""A simulated server that outlasts its Machines, with an imitation of the guard. No I/O.
+
+API objects say what the cluster believes. :attr:`SimulatedHost.running` says what ``ps`` on the server would show.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from datetime import datetime, timedelta
+from typing import Final, Literal
+
+from fivespot.contract.guard import STOP_NEVER, STOP_NOW, Receipt, StopCause, read_time_label
+from fivespot.lending.guard_marks import GuardMark
+
+HostFault = Literal["sshd down", "cut off", "off"]
+"""Under each the provider can neither join nor clean up. Under the last two the cluster hears nothing of the host."""
+
+_STOPPING: Final = timedelta(seconds=10)
+"""What a container that ignores SIGTERM costs the guard."""
+
+
+class SimulatedHost:
+    """One server. Its guard goes by the clock alone, so it acts while every controller and the API server are down.
+
+    :ivar node: the Node of the last join, until a clean-up reaches the server.
+    :ivar silent_since: since when the cluster has not heard of it.
+    """
+
+    def __init__(self, now: Callable[[], datetime], changed: Callable[[], None]) -> None:
+        self._now = now
+        self._changed = changed
+        self.node = ""
+        self.fault: HostFault | None = None
+        self.silent_since: datetime | None = None
+        self._guard: GuardMark | None = None
+        self._stop: Receipt | None = None
+        self._refused_window: datetime | None = None
+
+    # What a test does and sees
+
+    @property
+    def running(self) -> bool:
+        """Whether the kubelet and the cluster's containers run."""
+        return bool(self.node) and self.fault != "off" and self.receipt is None
+
+    @property
+    def guarded(self) -> bool:
+        return self._guard is not None
+
+    @property
+    def free_at(self) -> datetime | None:
+        """When the guard has freed the server, or will have unless it hears of another time."""
+        return None if self._stop is None else self._stop.at
+
+    @property
+    def receipt(self) -> Receipt | None:
+        return self._stop if self._stop is not None and self._stop.at <= self._now() else None
+
+    def fail(self, fault: HostFault) -> None:
+        """Begin a fault, in place of any other."""
+        self.fault = fault
+        self.silent_since = None if fault == "sshd down" else self.silent_since or self._now()
+        self._changed()
+
+    def recover(self) -> None:
+        """End the fault. A server that was off boots, and runs the cluster's jobs again unless its guard forbids it."""
+        self.fault = None
+        self.silent_since = None
+        self._changed()
+
+    def take_back(self) -> None:
+        """Do what ``fivespot-host take-back`` does; nothing on a server that is off, free or without a guard."""
+        if self._guard is not None and self.running:
+            self._refused_window = self._guard.window_start
+            self._stop_at(self._now(), StopCause.TAKE_BACK)
+            self._changed()
+
+    # What the provider and the cluster do
+
+    def join(self, node: str, guard: GuardMark | None) -> str:
+        """Run bootstrap data, in place of whatever is left of an earlier join; return why that failed, or ""."""
+        if node == self.node:
+            return ""
+        if self.fault is not None:
+            return "the host cannot be reached over SSH"
+        if guard is not None and guard.window_start == self._refused_window:
+            return "the owner has taken this host back for the rest of the window"
+        if guard is not None and self.guarded and self.running:
+            return "another lending still runs on this host"
+        self.node = node
+        self._guard = guard
+        self._stop = None
+        if guard is not None and guard.stop_time is not None:
+            self._stop_at(guard.stop_time + _STOPPING, StopCause.DEADLINE)
+        self._changed()
+        return ""
+
+    def clean_up(self) -> None:
+        """Reset the server if the provider can reach it. As with k0smotron, nobody is told if it cannot."""
+        if self.fault is None:
+            self.node = ""
+            self._guard = None
+            self._stop = None
+
+    def hear(self, label: str | None) -> None:
+        """Follow the Node's label. An absent one is ignored, and a stop that has begun is not called off."""
+        now = self._now()
+        if self.silent_since is not None or (self._stop is not None and self._stop.at - _STOPPING <= now):
+            return
+        if label == STOP_NEVER:
+            self._stop = None
+        elif label == STOP_NOW:
+            self._stop_at(now + _STOPPING, StopCause.DRAINED)
+        elif (time := read_time_label(label)) is not None:
+            self._stop_at(max(time, now) + _STOPPING, StopCause.DEADLINE)
+
+    def _stop_at(self, free: datetime, cause: StopCause) -> None:
+        if self._guard is not None:
+            self._stop = Receipt(at=free.replace(microsecond=0), cause=cause, lending=self._guard.lending)
