@@ -24,7 +24,7 @@ from fivespot.runtime.objects import replace
 
 FOREVER: Final = datetime(9000, 1, 1, tzinfo=UTC)
 """The end of a period that has none. Later years leave no room for arithmetic."""
-_KEPT_BY_OWNER: Final = (Want.RECLAIMED, Want.TAKEN_BACK, Want.BOOKED)
+_KEPT_BY_OWNER: Final = (Want.RECLAIMED, Want.TAKEN_BACK, Want.BOOKED, Want.STOPPED_ON_HOST)
 
 
 class Window(NamedTuple):
@@ -85,7 +85,7 @@ class MachineForecast:
         return self.rulings[bisect_right(self.rulings, at, key=lambda entry: entry[0]) - 1][1]
 
     def kept_by_owner(self, at: datetime) -> bool:
-        """Whether a reclaim or a booking, under whichever name, decides at an instant."""
+        """Whether a reclaim, a booking or a take-back, under whichever name, decides at an instant."""
         return self.ruling(at).want in _KEPT_BY_OWNER
 
     def released(self, since: datetime) -> datetime | None:
@@ -151,6 +151,11 @@ class _ComingControls:
     """The state of the controls at any instant of a period."""
 
     def __init__(self, situation: Situation, windows: Sequence[Window], period: Period, now: datetime) -> None:
+        if situation.own.stopped_on_host_until is not None:
+            # It ends with the present window, which a preview of an override moves away from the close in status.
+            present = [window.close or FOREVER for window in windows if window.opens <= now < (window.close or FOREVER)]
+            if present and now < situation.own.stopped_on_host_until:
+                situation = replace(situation, own=replace(situation.own, stopped_on_host_until=present[0]))
         self._situation = situation
         self._windows = windows
         self._period = period

@@ -22,6 +22,7 @@ from fivespot.lending.control_inputs import (
     read_own_controls,
     read_switches,
     ruling_at,
+    with_host,
 )
 from fivespot.lending.controls import Want
 from fivespot.lending.deadline import DeadlineTerms
@@ -104,6 +105,7 @@ def read_situation(
         shortest_grace=read_shortest_grace(status.raw),
     )
     own = read_own_controls(Switches(**read_switches(spec)), annotations)
+    own = with_host(own, status.host, now)
     if own.reclaims:
         # Machines that were reclaimed together differ only in the Node that each reclaim remembers.
         current = (replace_fields(reclaim, node="") for reclaim in own.reclaims if not reclaim.expired(now))

@@ -37,6 +37,8 @@ _ANNOTATIONS: Final = frozenset(
         names.ANNOTATION_INFRASTRUCTURE_UID,
         names.ANNOTATION_RELEASING,
         names.ANNOTATION_TAINTS,
+        names.ANNOTATION_GUARD,
+        names.ANNOTATION_RECEIPT_HOOK,
         names.ANNOTATION_SKIP_REMEDIATION,
         EXCLUDE_DRAIN,
         EXCLUDE_VOLUMES,
@@ -45,15 +47,15 @@ _ANNOTATIONS: Final = frozenset(
 
 _CONDITIONS: Final = frozenset({"Ready", "Deleting", "OwnerRemediated", "HealthCheckSucceeded"})
 _INFRASTRUCTURE_MISSING: Final = ("InfrastructureReady", "ObjectDoesNotExist")
-_PAST_THE_DRAIN: Final = frozenset(
+_TEARDOWN: Final = frozenset(
     {
-        "WaitingForPreTerminateHook",
         "WaitingForInfrastructureDeletion",
         "WaitingForBootstrapDeletion",
         "DeletingNode",
         "DeletionCompleted",
     }
 )
+_PAST_THE_DRAIN: Final = _TEARDOWN | {"WaitingForPreTerminateHook"}
 """Reasons of a Machine's condition Deleting."""
 _NAMED: Final = "*"
 """Stands for the name of bootstrap data in the cache."""
@@ -163,10 +165,16 @@ def _conditions(status: _Status) -> dict[str, _Condition]:
     """
     newer = (status.v1beta2.conditions if status.v1beta2 is not None else None) or []
     found = {c.type: c for c in status.conditions or () if _matters(c) and not (newer and c.type == "Ready")}
-    return found | {c.type: c for c in newer if _matters(c)}
+    found |= {c.type: c for c in newer if _matters(c)}
+    if status.node_ref is None:
+        found.pop("NodeReady", None)
+    return found
 
 
 def _matters(condition: _Condition) -> bool:
+    if condition.type == "NodeReady":
+        # It is kept only while it says something unusual, so that a healthy Machine takes no more memory.
+        return condition.status != "True"
     return condition.type in _CONDITIONS or (condition.type, condition.reason) == _INFRASTRUCTURE_MISSING
 
 
@@ -179,6 +187,13 @@ class ChildRef(msgspec.Struct, frozen=True):
     group_kind: GroupKind
     name: str
     uid: str = ""
+
+
+class NodeTrouble(msgspec.Struct, frozen=True):
+    """Condition NodeReady while it is not True. Cluster API copies the Node's message into it, also in a deletion."""
+
+    since: datetime | None
+    message: str
 
 
 class MachineView(msgspec.Struct, frozen=True):
@@ -209,6 +224,20 @@ class MachineView(msgspec.Struct, frozen=True):
     drain_seconds: int | None = None
     taints: int = 0
     cluster: str = ""
+    node_trouble: NodeTrouble | None = None
+
+    @property
+    def guarded(self) -> bool:
+        return names.ANNOTATION_GUARD in self.head.annotations
+
+    @property
+    def hooked(self) -> bool:
+        return names.ANNOTATION_RECEIPT_HOOK in self.head.annotations
+
+    @property
+    def tearing_down(self) -> bool:
+        """Whether Cluster API has come to the deletion of its infrastructure."""
+        return self.deleting_reason in _TEARDOWN
 
     @property
     def deleting(self) -> bool:
@@ -246,6 +275,7 @@ def read_machine(obj: Object) -> MachineView:
     conditions = _conditions(status)
     ready = conditions.get("Ready", _Condition())
     deleting = conditions.get("Deleting", _Condition())
+    node = conditions.get("NodeReady")
     marked = (
         conditions.get("OwnerRemediated", _Condition()).status == "False"
         and conditions.get("HealthCheckSucceeded", _Condition()).status == "False"
@@ -271,6 +301,7 @@ def read_machine(obj: Object) -> MachineView:
         drain_seconds=_drain_seconds(spec),
         taints=len(spec.taints or ()),
         cluster=spec.cluster_name,
+        node_trouble=None if node is None else NodeTrouble(read_instant(node.last_transition_time), node.message),
     )
 
 

@@ -6,7 +6,7 @@ A machine's controller, the other names of its server and the forecast all ask h
 from __future__ import annotations
 
 from collections.abc import Mapping
-from datetime import datetime
+from datetime import UTC, datetime
 from typing import Any, Final
 
 import msgspec
@@ -14,6 +14,7 @@ import msgspec
 from fivespot.contract.reclaim import Emergency, Reclaim, deciding, may_have_reclaims, with_emergency
 
 from .controls import Controls, Ruling, rule
+from .host_status import HostStatus
 from .pause import Pause, read_pause
 
 
@@ -32,16 +33,22 @@ def read_switches(spec: Mapping[str, object]) -> dict[str, Any]:
     return {field.name: value for field in _SWITCH_FIELDS if isinstance(value := spec.get(field.encode_name), bool)}
 
 
+NO_KNOWN_CLOSE: Final = datetime(9000, 1, 1, tzinfo=UTC)
+
+
 class OwnControls(msgspec.Struct, frozen=True, kw_only=True):
     """The controls that are set on the object itself, including those that have expired or are still to come."""
 
     switches: Switches = Switches()
     reclaims: tuple[Reclaim, ...] = ()
     hold: Pause | None = None
+    stopped_on_host_until: datetime | None = None
+    """The close of the window in which the host has ended the lending itself. It comes from status."""
 
     def changes(self) -> list[datetime]:
         """Return the instants at which one of them begins or ends by itself."""
         instants = [at for reclaim in self.reclaims for at in (reclaim.start, reclaim.until)]
+        instants.append(self.stopped_on_host_until)
         if self.hold is not None:
             instants.append(self.hold.until)
         return [at for at in instants if at is not None]
@@ -56,6 +63,14 @@ def read_own_controls(switches: Switches, annotations: Mapping[str, str]) -> Own
         reclaims=tuple(with_emergency(annotations)) if may_have_reclaims(annotations) else (),
         hold=read_pause(annotations),
     )
+
+
+def with_host(own: OwnControls, host: HostStatus | None, now: datetime) -> OwnControls:
+    """Add a stop on the host. It outlasts its close until the schedule has reported that close."""
+    if host is None or not host.kept_by_owner:
+        return own
+    close = host.window_close
+    return msgspec.structs.replace(own, stopped_on_host_until=close if close and now < close else NO_KNOWN_CLOSE)
 
 
 class Surroundings(msgspec.Struct, frozen=True, gc=False, kw_only=True):
@@ -96,6 +111,7 @@ def ruling_at(
         taken_back=surroundings.taken_back,
         at_once=surroundings.taken_back_at_once or (reclaim is not None and reclaim.now),
         booked=booked,
+        stopped_on_host=own.stopped_on_host_until is not None and now < own.stopped_on_host_until,
         held=own.hold is not None and own.hold.in_force(now),
         cluster_deleting=surroundings.cluster_deleting,
         deleting=surroundings.deleting,

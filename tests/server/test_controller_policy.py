@@ -282,6 +282,27 @@ def test_the_two_labels_that_announce_a_drain_can_be_written_and_no_other_that_r
     assert "only objects with a mark" in label("theirs", {left: "180"})
 
 
+@pytest.mark.contract("B18.10")
+def test_the_guards_label_and_hook_can_be_written_and_no_other_hook(thief, admin, namespace):
+    def change(name, **metadata):
+        return patch_refusal(thief, CAPI_MACHINE, name, namespace, {"metadata": metadata})
+
+    stop_at = "5spot.node.cluster.x-k8s.io/stop-at"
+    hook = "pre-terminate.delete.hook.machine.cluster.x-k8s.io/fivespot"
+    backup = hook.replace("fivespot", "backup")
+    ours = child(CAPI_MACHINE, "ours", namespace, label="ours", uid="u")
+    ours["metadata"]["annotations"][backup] = ""
+    admin.create(ours)
+    admin.create(child(CAPI_MACHINE, "theirs", namespace))
+    for label, value in (("1767588000", ""), ("now", "2026-01-05T07:00:00Z"), ("never", None)):
+        assert change("ours", labels={stop_at: label}, annotations={hook: value}) == ""
+    for other in (f"{hook}2", hook.replace("terminate", "drain"), "5spot.finos.org/guard"):
+        assert "nothing of an existing object but" in change("ours", annotations={other: ""})
+    assert "nothing of an existing object but" in change("ours", annotations={backup: None})
+    assert "only objects with a mark" in change("theirs", annotations={hook: ""})
+    assert "only objects with a mark" in change("theirs", labels={stop_at: "now"})
+
+
 def test_a_restored_machine_is_adopted_and_no_other(thief, admin, namespace):
     uid = admin.create(machine("ours", namespace))["metadata"]["uid"]
     keeper = admin.create({"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "a", "namespace": namespace}})

@@ -216,3 +216,12 @@ def test_the_shipped_rights_suffice_from_adoption_to_a_foreground_deletion(plane
         eventually(lambda: not members() and not api.find(*SET, "lab", namespace), what="all is gone")
     fleet = f"system:serviceaccount:{SYSTEM_NAMESPACE}:{FLEET_ACCOUNT}"
     assert select(plane.audit(), user=fleet, code=403, namespace=namespace) == []
+
+
+@pytest.mark.contract("B18.4")
+@pytest.mark.parametrize("on_failure", [{}, {"onScheduleFailure": "Keep"}, {"onScheduleFailure": "HandBack"}], ids=str)
+def test_the_guard_needs_a_hand_back_on_failure_in_a_set_as_in_a_machine(plane, namespace, on_failure):
+    handback = {"deadline": "0s", "enforceOnHost": True, **on_failure}
+    for body in (a_set(namespace, handback=handback), machine("alone", namespace, handback=handback)):
+        refused = refusal(plane.api.create, body)
+        assert refused == "" if "HandBack" in on_failure.values() else "onScheduleFailure" in refused

@@ -114,7 +114,7 @@ reasons:
   WindowSkipped: No machine is created, because the window is shorter than its hand-back.
   Booked: A booking of the server is about to begin, so the machine is handed back, or not created.
   ReclaimMalformed: The value of a named reclaim cannot be read, so it begins now or has no end. A Warning.
-  AnnouncementFailed: The labels of `spec.handback.announce` cannot be written, so `minutes-left` may be too high. The write is retried.
+  AnnouncementFailed: The labels of `spec.handback` cannot be written, so a guard keeps its last time and `minutes-left` may be too high. The write is retried.
   ReclaimUnmet: A reclaim ended before the machine was gone, so its owner never had the server; or a named one is lost because its object is deleted.
   ReclaimEnded: A reclaim has expired or was removed.
   Reclaimed: Somebody has taken the machine back for a time. The message says who, why and until when.

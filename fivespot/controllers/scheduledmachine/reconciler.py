@@ -102,6 +102,7 @@ class MachineReconciler:
         if seen is not None and (
             (seen.spec.handback is not None and seen.spec.handback.announce)
             or (seen.world.machine is not None and names.LABEL_UNTIL in seen.world.machine.head.labels)
+            or (seen.world.machine is not None and seen.world.machine.guarded)
         ):
             # Ahead of the report, which raises the error of a run: the countdown goes on although runs fail.
             next_step = self._announcer.schedule(run)

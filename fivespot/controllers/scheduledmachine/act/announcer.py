@@ -1,12 +1,12 @@
-"""Writes the labels that announce a drain (contract B17), in lanes of their own so that no flip waits for them."""
+"""Writes the labels for the Node and ends the guard's hook (B17, B18), in lanes so that no flip waits for them."""
 
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Callable, Mapping
+from collections.abc import Callable
 from typing import Final, NamedTuple
 
-from fivespot.api import Reason
+from fivespot.api import Reason, names
 from fivespot.lending.kinds import SCHEDULED_MACHINES
 from fivespot.runtime import (
     FivespotError,
@@ -21,7 +21,8 @@ from fivespot.runtime import (
 from fivespot.runtime.backoff import backoff_ceiling
 from fivespot.runtime.telemetry import EventNote
 
-from ..decide.announce import announcement
+from ..decide.announce import Announcement, announcement
+from ..decide.guard import guard_orders
 from ..decide.run import Run
 from ..decide.step_errors import REFUSALS
 from ..observe.informers import MachineInformers
@@ -42,7 +43,7 @@ class _Request(NamedTuple):
     owner: Head
     machine: Head
     capi_version: str
-    change: Mapping[str, str | None]
+    lacking: Announcement
 
 
 class _Failures(NamedTuple):
@@ -87,14 +88,17 @@ class Announcer:
         if machine is None or self._context.settings.dry_run:
             self.forget(key)
             return None
-        change, wake = announcement(snapshot, plan, machine)
+        lacking = announcement(snapshot, plan, machine)
+        if machine.guarded:
+            lacking = lacking.plus(guard_orders(snapshot, plan, machine))
+        wake = lacking.wake
         clock = self._context.clock
-        if not change:
+        if not lacking.change and not lacking.annotations:
             self.forget(key)
         elif (wait := self._failures.get(key, _Failures()).retry_at - clock.monotonic()) > 0:
             return wait
         elif key not in self.lanes.running:
-            self.lanes.put(key, _Request(snapshot.head, machine.head, snapshot.world.capi.version, change))
+            self.lanes.put(key, _Request(snapshot.head, machine.head, snapshot.world.capi.version, lacking))
         return None if wake is None else max((wake - clock.now()).total_seconds() + 0.001, 0.0)
 
     async def _write(self, key: Key, request: _Request) -> None:
@@ -106,7 +110,8 @@ class Announcer:
         if cached.head.version != request.machine.version:
             # The run that follows decides on the Machine as it is now.
             return
-        patch = merge_patch({"metadata": {"labels": request.change}}, request.machine)
+        metadata = {"labels": request.lacking.change, "annotations": request.lacking.annotations}
+        patch = merge_patch({"metadata": {name: part for name, part in metadata.items() if part}}, request.machine)
         try:
             async with asyncio.timeout(_SECONDS):
                 await self._context.client.patch(machines, key, patch)
@@ -131,5 +136,8 @@ class Announcer:
             cause += "; apply the admission policies of this release, and allow the labels in your own"
         message = f"the labels of spec.handback.announce are outdated, so jobs may be cut off; will be retried: {cause}"
         token = f"{request.machine.uid}/labels"
+        if names.LABEL_STOP_AT in request.lacking.change or request.lacking.annotations:
+            message = f"the guard's label or hook is outdated, and the host keeps its time; will be retried: {cause}"
+            token = f"{request.machine.uid}/guard"
         note = EventNote(reason=Reason.ANNOUNCEMENT_FAILED, message=message, warning=True, once=token)
         self._context.events.note(ObjectRef.of(SCHEDULED_MACHINES, request.owner), note)

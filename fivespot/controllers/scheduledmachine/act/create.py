@@ -14,6 +14,7 @@ from typing import Any, Final, TypeVar
 from fivespot.api import Reason, names
 from fivespot.controllers.redact import conceal
 from fivespot.lending.cluster_api import read_machine
+from fivespot.lending.guard_marks import GuardMark
 from fivespot.lending.ownership import child_is_ours, machine_is_ours
 from fivespot.runtime import AlreadyExistsError, ApiError, Client, ConflictError, Key, NotFoundError, Object, Resource
 
@@ -87,6 +88,7 @@ class Creation:
             self._machines.version,
             known_hash=snapshot.spec.template_hash,
             kubernetes=snapshot.kubernetes_version,
+            guard=step.guard,
         )
         wanted = self._marked(wanted)
         wanted["metadata"]["labels"] |= step.labels
@@ -94,16 +96,20 @@ class Creation:
             answer = await self._create(self._machines, wanted, dry_run=True)
             if taints_differ(wanted, answer.decode()):
                 raise Refused(taints_refused())
-        await together(self._child(role, dry_run=role is ChildRole.INFRASTRUCTURE) for role in step.roles)
+        await together(
+            self._child(role, dry_run=role is ChildRole.INFRASTRUCTURE, guard=step.guard) for role in step.roles
+        )
         created = await self._create(self._machines, wanted)
         if step.rehearse and taints_differ(wanted, created.decode()):
             self._results.taints_lost = created.head
             raise Refused(taints_refused())
         self._results.machine = read_machine(created)
 
-    async def _child(self, role: ChildRole, *, dry_run: bool = False) -> None:
+    async def _child(self, role: ChildRole, *, dry_run: bool = False, guard: GuardMark | None = None) -> None:
         resource = self._templates[role]
-        embedded = build_embedded(self._body, role.field, known_hash=self._s.spec.template_hash, kata=self._s.spec.kata)
+        embedded = build_embedded(
+            self._body, role.field, known_hash=self._s.spec.template_hash, kata=self._s.spec.kata, guard=guard
+        )
         created = await self._create(resource, self._marked(embedded), dry_run=dry_run)
         if not dry_run:
             self._results.children[role] = Child(role, resource, created.head, ours=True)

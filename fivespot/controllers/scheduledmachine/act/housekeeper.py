@@ -13,6 +13,7 @@ from ..observe.informers import MachineInformers
 from ..timings import Timings
 from .orphan_release import OrphanRelease
 from .orphans import OrphanSearch
+from .stray_hooks import remove_stray_hooks
 
 HOUSEKEEPING: Final = Key("", "housekeeping")
 """The key under which this work runs in the controller's queue."""
@@ -30,6 +31,7 @@ class Housekeeper:
         self, context: ManagerContext, informers: MachineInformers, timings: Timings, restrictions: Restrictions
     ) -> None:
         self._clock = context.clock
+        self._context = context
         self._informers = informers
         self._timings = timings
         self._restrictions = restrictions
@@ -45,6 +47,7 @@ class Housekeeper:
         )
         self._clock_offset: float | None = None
         self._next_search = 0.0
+        self._next_hook_search = 0.0
 
     def begin_term(self) -> None:
         """Start over at the beginning of a term of leadership."""
@@ -63,6 +66,9 @@ class Housekeeper:
         self._clock_offset = offset
         self._informers.note_outages(now - self._timings.outage_limit)
         self._informers.close_unnamed()
+        if now >= self._next_hook_search and not self._context.settings.dry_run:
+            self._next_hook_search = now + self._timings.hook_search
+            await remove_stray_hooks(self._context.client, self._informers)
         if now >= self._next_search and not self._restrictions.stopped:
             self._next_search = now + self._timings.orphan_search
             await self._orphans.remove()

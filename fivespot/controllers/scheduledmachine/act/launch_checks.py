@@ -9,6 +9,7 @@ from typing import Any, Final, NamedTuple
 
 from fivespot.api import ConditionType, Reason
 from fivespot.controllers.redact import conceal
+from fivespot.lending.guard_marks import SAMPLE_MARK
 from fivespot.runtime import (
     AlreadyExistsError,
     ApiError,
@@ -126,9 +127,13 @@ class LaunchChecks:
         if machines is None or len(templates) < len(ChildRole):
             return None
         body, known_hash = source_of(obj), request.spec.template_hash
-        machine = build_machine(body, machines.version, known_hash=known_hash, kubernetes=request.kubernetes_version)
+        guard = SAMPLE_MARK if request.spec.guarded else None
+        machine = build_machine(
+            body, machines.version, known_hash=known_hash, kubernetes=request.kubernetes_version, guard=guard
+        )
         embedded = {
-            role: build_embedded(body, role.field, known_hash=known_hash, kata=request.spec.kata) for role in ChildRole
+            role: build_embedded(body, role.field, known_hash=known_hash, kata=request.spec.kata, guard=guard)
+            for role in ChildRole
         }
         runs = [(role.field, templates[role], built) for role, built in embedded.items()]
         found = await together(self._try(*run, request) for run in (*runs, ("", machines, machine)))

@@ -30,6 +30,7 @@ from fivespot.runtime.client import Propagation
 from fivespot.runtime.errors import BadRequestError, DeadlineError, StaleReadError
 
 from ..decide.children import drain_settings
+from ..decide.guard import unhook
 from ..decide.plan import (
     CreateChildren,
     CreateReleasingMachine,
@@ -95,7 +96,18 @@ class StepRunner:
                     results.refused = refused.step
             except FivespotError as error:
                 _note_failure(results, step, error, last=last)
+        if machines is not None and (results.refused is not None or results.failure is not None):
+            await self._withdraw_hook(snapshot, plan, machines, results)
         return results
+
+    async def _withdraw_hook(self, snapshot: Snapshot, plan: Plan, machines: Resource, results: StepResults) -> None:
+        """B18.7: remove the hook of a deletion that failed. If that took effect after all, the patch conflicts."""
+        deletion = plan.steps[-1]
+        hooked = results.patched is not None and names.ANNOTATION_RECEIPT_HOOK in results.patched.annotations
+        if hooked and isinstance(deletion, DeleteMachine):
+            with suppress(Refused, FivespotError):
+                patch = self._patch(snapshot, unhook(deletion.machine), machines, results)
+                await _within(_OPTIONAL_SECONDS, "the patch of the Machine", patch)
 
     async def _reread(self, snapshot: Snapshot, plan: Plan, machines: Resource, results: StepResults) -> None:
         """Read the Machine's version, because the one that a broken watch last showed may conflict for ever."""

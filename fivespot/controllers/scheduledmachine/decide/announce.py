@@ -27,10 +27,17 @@ class Announcement(NamedTuple):
 
     :param change: the labels to set; a value of None removes one.
     :param wake: when the number takes its next step.
+    :param annotations: as ``change``; only the guard's hook is written this way.
     """
 
     change: Mapping[str, str | None] = {}
     wake: datetime | None = None
+    annotations: Mapping[str, str | None] = {}
+
+    def plus(self, other: Announcement) -> Announcement:
+        """Return both as one write."""
+        wake = min(filter(None, (self.wake, other.wake)), default=None)
+        return Announcement({**self.change, **other.change}, wake, {**self.annotations, **other.annotations})
 
 
 def first_labels(snapshot: Snapshot) -> tuple[tuple[str, str], ...]:
@@ -39,17 +46,22 @@ def first_labels(snapshot: Snapshot) -> tuple[tuple[str, str], ...]:
     return () if drain is None else tuple(_labels(snapshot, drain)[0].items())
 
 
-def announcement(snapshot: Snapshot, plan: Plan, machine: MachineView) -> Announcement:
-    """Return what has to change on our Machine once the plan is carried out."""
-    cluster, shown = snapshot.world.cluster, machine.head.labels
+def may_announce(snapshot: Snapshot, plan: Plan, machine: MachineView) -> bool:
+    """Whether labels for the Node may be written now."""
+    cluster = snapshot.world.cluster
     if cluster.paused or machine.paused or cluster.exists is Known.UNKNOWN:
         # B6.2. Cluster API would not pass it on either.
+        return False
+    # Nothing drains a Machine that is orphaned, and nobody would raise a 0 again.
+    return DropFinalizer not in map(type, plan.steps)
+
+
+def announcement(snapshot: Snapshot, plan: Plan, machine: MachineView) -> Announcement:
+    """Return what has to change on our Machine once the plan is carried out."""
+    if not may_announce(snapshot, plan, machine):
         return Announcement()
-    steps = set(map(type, plan.steps))
-    if DropFinalizer in steps:
-        # Nothing drains a Machine that is orphaned, and nobody would raise a 0 again.
-        return Announcement()
-    if machine.deleting or DeleteMachine in steps:
+    shown = machine.head.labels
+    if machine.deleting or DeleteMachine in map(type, plan.steps):
         if shown.get(names.LABEL_MINUTES_LEFT, "0") == "0":
             return Announcement()
         # A node that is not drained, or waits for a hook, is not cordoned.

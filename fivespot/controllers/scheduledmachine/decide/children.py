@@ -8,8 +8,10 @@ from typing import Any, Final, TypedDict
 import msgspec
 
 from fivespot.api import duration_seconds, names
+from fivespot.contract.guard import time_label
 from fivespot.lending.child_kinds import REGISTER_TAINTS, add_kata_file
 from fivespot.lending.cluster_api import EXCLUDE_DRAIN, EXCLUDE_VOLUMES
+from fivespot.lending.guard_marks import GuardMark, guard_bootstrap
 from fivespot.lending.kinds import SCHEDULED_MACHINES
 from fivespot.runtime import Head, Object, Resource, owner_reference
 from fivespot.runtime.objects import group_of
@@ -55,7 +57,9 @@ def source_of(obj: Object) -> Mapping[str, Any]:
     return obj.decode_as(_source_decoder)
 
 
-def build_embedded(body: Mapping[str, Any], field: str, *, known_hash: str = "", kata: bool = False) -> dict[str, Any]:
+def build_embedded(
+    body: Mapping[str, Any], field: str, *, known_hash: str = "", kata: bool = False, guard: GuardMark | None = None
+) -> dict[str, Any]:
     """Return the bootstrap or infrastructure object that ``spec.<field>`` of a ScheduledMachine describes.
 
     It has no ownerReferences: Cluster API refuses to adopt an object that another controller owns.
@@ -63,6 +67,7 @@ def build_embedded(body: Mapping[str, Any], field: str, *, known_hash: str = "",
     :param body: as :func:`source_of` returns it, or decoded as a whole.
     :param known_hash: :func:`template_hash` of the spec, if the caller has it; needed where embedded specs are JSON.
     :param kata: a bootstrap object gets the Kata configuration.
+    :param guard: a bootstrap object gets the guard, with these settings.
     """
     embedded = body["spec"][field]
     built = {
@@ -83,11 +88,14 @@ def build_embedded(body: Mapping[str, Any], field: str, *, known_hash: str = "",
     if kata and field == "bootstrapSpec":
         built["spec"] = msgspec.json.decode(msgspec.json.encode(built["spec"]))
         add_kata_file(embedded["kind"], built["spec"], body["metadata"]["name"])
+    if guard is not None and field == "bootstrapSpec":
+        built["spec"] = msgspec.json.decode(msgspec.json.encode(built["spec"]))
+        guard_bootstrap(built, guard)
     return built
 
 
 def build_machine(
-    body: Mapping[str, Any], version: str, *, known_hash: str = "", kubernetes: str = ""
+    body: Mapping[str, Any], version: str, *, known_hash: str = "", kubernetes: str = "", guard: GuardMark | None = None
 ) -> dict[str, Any]:
     """Return the Cluster API Machine at ``version``, which decides the form of its references.
 
@@ -107,6 +115,9 @@ def build_machine(
         machine["metadata"]["annotations"][names.ANNOTATION_TAINTS] = msgspec.json.encode(registered).decode()
     annotations, timeouts = drain_settings(duration_seconds(spec.get("nodeDrainTimeout") or "5m"), version)
     machine["metadata"]["annotations"].update(annotations)
+    if guard is not None:
+        machine["metadata"]["annotations"][names.ANNOTATION_GUARD] = guard.encode()
+        machine["metadata"]["labels"][names.LABEL_STOP_AT] = time_label(guard.stop_time)
     machine["spec"] |= {name: value for name, value in fields.items() if value} | timeouts
     return machine
 
@@ -223,6 +234,9 @@ def _metadata(body: Mapping[str, Any], template: Mapping[str, Any] | None, known
     labels[names.LABEL_MACHINE] = own["name"]
     labels[names.LABEL_CLUSTER] = spec["clusterName"]
     annotations = dict(template.get("annotations") or {})
+    # B18.10: the schema reserves neither of these prefixes, and only the controller speaks to the guard.
+    labels.pop(names.LABEL_STOP_AT, None)
+    annotations.pop(names.ANNOTATION_RECEIPT_HOOK, None)
     annotations[names.ANNOTATION_UID] = own["uid"]
     annotations[names.ANNOTATION_SCHEDULE_REF] = f"{spec['schedule']['kind']}/{spec['schedule']['name']}"
     annotations[names.ANNOTATION_TEMPLATE_HASH] = known_hash or template_hash(spec)

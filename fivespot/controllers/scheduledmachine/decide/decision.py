@@ -29,6 +29,7 @@ from ..observe.snapshot import Snapshot
 from .adoption import with_adoption
 from .common_plans import unprepared, unreadable, waiting, waking
 from .down import decide_down
+from .guard import with_hook
 from .plan import CreateChildren, DeleteMachine, DropFinalizer, PatchMachine, Plan
 from .up import decide_up
 
@@ -40,7 +41,7 @@ def decide(snapshot: Snapshot) -> Plan:
 
     1. *Want.* The table of controls says whether the machine should exist. The deadline is one of its inputs.
     2. *Steps.* ``up`` or ``down`` plans the way there as if nothing held it back, so that status can say what waits.
-    3. *Restraints* take away the steps that may not be taken now.
+    3. *Restraints* take away the steps that may not be taken now. A deletion that remains gets the guard's hook.
     4. *Restores.* What only looks missing or foreign, because it was created anew, is bridged. This depends on the
        steps that remain.
     5. *Reminders* add wake-ups and warnings. They come last, because a restraint may replace the whole plan.
@@ -51,6 +52,7 @@ def decide(snapshot: Snapshot) -> Plan:
     plan_steps = decide_down if want.down else decide_up
     plan = plan_steps(snapshot, snapshot.verdict, want)
     plan = _apply_restraints(snapshot, plan)
+    plan = with_hook(snapshot, plan)
     plan = _bridge_restores(snapshot, plan)
     return _add_reminders(snapshot, plan)
 

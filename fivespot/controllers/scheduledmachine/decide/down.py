@@ -269,7 +269,7 @@ def _settled(snapshot: Snapshot, verdict: EffectiveVerdict, want: Want) -> Plan:
             return refused
     cause = CAUSES[want]
     # A disabled machine shows Disabled during a reclaim too, because it stays down when the reclaim ends.
-    reclaimed = want in (Want.RECLAIMED, Want.TAKEN_BACK, Want.BOOKED)
+    reclaimed = want in (Want.RECLAIMED, Want.TAKEN_BACK, Want.BOOKED, Want.STOPPED_ON_HOST)
     phase = Phase.DISABLED if reclaimed and not snapshot.spec.enabled else cause.rests_in
     unknown = want is Want.INACTIVE and not verdict.known
     message = _without_verdict(snapshot) if unknown else in_words(cause.rests, snapshot, want)
@@ -300,6 +300,8 @@ def in_words(text: str, snapshot: Snapshot, want: Want) -> str:
         details = str(snapshot.booking)
     elif want is Want.RECLAIMED:
         details = str(snapshot.reclaim)
+    elif want is Want.STOPPED_ON_HOST and (host := snapshot.host.evidence) is not None and host.vacated_time:
+        details = f"the lending was ended on the server at {rfc3339(host.vacated_time)} ({host.vacated_cause})"
     elif want is Want.TAKEN_BACK and snapshot.others.taken_back is not None:
         details = snapshot.others.taken_back.words
     else:

@@ -28,6 +28,9 @@ DRAIN_AGAIN: Final = ((EXCLUDE_DRAIN, None), (EXCLUDE_VOLUMES, None), (names.ANN
 
 def drain_end(snapshot: Snapshot, machine: MachineView) -> datetime | None:
     """Return when a deadline or an emergency ends the drain and the wait for volumes; None if neither does."""
+    if (vacated := snapshot.host.vacated) is not None:
+        # B18.8: the Pods have ended, and no kubelet is left to tell a drain so.
+        return vacated
     gone_by = snapshot.deadline.gone_by
     emergency = snapshot.ruling().drain is Drain.BRIEF
     if gone_by is None and not emergency:
@@ -51,7 +54,7 @@ def drain_patch(
     """
     if unprepared(snapshot) is not None:
         return ()
-    if CAUSES[want].drain is Drain.NONE:
+    if CAUSES[want].drain is Drain.NONE and want is not Want.STOPPED_ON_HOST:
         return () if machine.excludes_drain else (PatchMachine(machine, _NO_DRAIN_BY_KILL, optional=True),)
     killed = names.ANNOTATION_DRAIN_EXCLUDED_BY in machine.head.annotations
     if killed and machine.deleting:
@@ -72,6 +75,8 @@ def edited_drain_patch(snapshot: Snapshot, machine: MachineView) -> tuple[PatchM
     """B2.5: return the patch that brings an edit of ``nodeDrainTimeout`` to a Machine that goes while it is wanted."""
     if machine.drained:
         return ()
+    if snapshot.host.vacated is not None:
+        return drain_patch(snapshot, Want.ACTIVE, machine, drain_end(snapshot, machine))
     given = _given(snapshot, machine)
     unedited = machine.head.annotations.get(names.ANNOTATION_TEMPLATE_HASH) == snapshot.spec.template_hash
     own_shutdown = machine.deleting and snapshot.stored.shutdown_requested is not None
@@ -119,6 +124,8 @@ def drain_message(snapshot: Snapshot, want: Want, machine: MachineView, patch: t
     seconds = patch[0].drain_seconds if patch else machine.drain_seconds
     if want is Want.KILLED:
         text = "the kill switch is on: the machine is deleted without drain"
+    elif snapshot.host.vacated is not None:
+        text = "the guard has freed the server, and the machine is deleted"
     elif seconds == 0 if patch else EXCLUDE_DRAIN in machine.head.annotations:
         text = "the machine is deleted without drain" + ("" if snapshot.spec.drains else " (nodeDrainTimeout is 0s)")
         if snapshot.spec.drains and (snapshot.emergency or snapshot.spec.handback is not None or snapshot.booking):

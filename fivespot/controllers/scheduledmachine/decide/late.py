@@ -21,6 +21,7 @@ from fivespot.contract.late import (
 from fivespot.lending.cluster_api import Known
 from fivespot.lending.controls import HOLD, PAUSE, STOP, Drain, Want
 from fivespot.lending.deadline import SLACK, DeadlineCause, DeadlineState, planned_deadline
+from fivespot.lending.host import NO_EVIDENCE
 from fivespot.lending.status import read_instant
 from fivespot.runtime import Condition
 from fivespot.runtime.objects import replace, rfc3339
@@ -64,6 +65,8 @@ def timeliness(snapshot: Snapshot, plan: Plan) -> Timeliness:
         found = _while_leaving(snapshot, plan)
     else:
         found = _once_gone(snapshot, plan)
+    if snapshot.host is not NO_EVIDENCE:
+        found = _with_unreachable_guard(snapshot, found)
     missed = missed_deadline(snapshot)
     return found if missed is None else replace(found, missed=missed)
 
@@ -80,6 +83,9 @@ def _while_wanted(snapshot: Snapshot, plan: Plan) -> Timeliness:
 def _while_leaving(snapshot: Snapshot, plan: Plan) -> Timeliness:
     """Judge the hand-back of an unwanted machine of which some object is left."""
     found = _with_deadline(snapshot, plan, _ON_TIME)
+    if snapshot.host.vacated is not None:
+        # B18.8: the owner has the server. Objects that do not go are reported as a stalled deletion.
+        return found
     found = _with_risk(snapshot, plan, found)
     return _with_overdue(snapshot, plan, found)
 
@@ -146,7 +152,7 @@ def missed_deadline(snapshot: Snapshot) -> datetime | None:
         return None
     ended_booking = booked_from if booked_from != snapshot.booked else None
     for gone_by in (_superseded_deadline(snapshot), ended_booking):
-        if gone_by is not None and gone_by + SLACK < snapshot.now:
+        if gone_by is not None and gone_by + SLACK < (snapshot.host.vacated or snapshot.now):
             return gone_by
     return None
 
@@ -312,6 +318,23 @@ def _with_risk(snapshot: Snapshot, plan: Plan, found: Timeliness) -> Timeliness:
     else:
         cause = "too little time is left for minDrain and the reserve"
     return replace(found, condition=_at_risk(found.deadline, cause))
+
+
+def _with_unreachable_guard(snapshot: Snapshot, found: Timeliness) -> Timeliness:
+    """B18.5: warn that under a pause of Cluster API nothing drains the Node, and nothing moves the host's time."""
+    evidence = snapshot.host.evidence
+    if evidence is None or evidence.stop_time is None or not snapshot.paused_by_cluster_api:
+        return found
+    warning = f"the host's guard kills its jobs at {rfc3339(evidence.stop_time)}, without a drain"
+    if found.condition is not None:
+        return replace(found, condition=replace(found.condition, message=_add(found.condition.message, warning)))
+    message = f"{PAUSE.name} passes no change on to the host; {warning}"
+    return replace(found, condition=Condition(LATE, "False", HANDBACK_AT_RISK, message))
+
+
+def _add(message: str, sentence: str) -> str:
+    # The message may be a stored one that is kept.
+    return message if sentence in message else f"{message}; {sentence}"
 
 
 def _at_risk(gone_by: datetime, cause: str) -> Condition:

@@ -92,6 +92,7 @@ def launch_inputs(snapshot: Snapshot) -> str:
         snapshot.kubernetes_version,
         snapshot.world.capi.version,
         *snapshot.world.templates.definitions,
+        *(["guard"] if snapshot.spec.guarded else []),
     )
     return hashlib.blake2s(" ".join(parts).encode(), digest_size=8).hexdigest()
 
@@ -160,6 +161,8 @@ def _obstacle(snapshot: Snapshot) -> tuple[Reason, str] | None:
         return Reason.KIND_UNUSABLE, world.children_why
     if problem := version_problem(snapshot):
         return Reason.VERSION_INVALID, problem
+    if snapshot.spec.guard_problem:
+        return Reason.GUARD_UNSUPPORTED, snapshot.spec.guard_problem
     if foreign := foreign_objects(snapshot):
         return Reason.NAME_TAKEN, foreign
     if snapshot.others.running and (machine := snapshot.machine) is not None and not machine.deleting:

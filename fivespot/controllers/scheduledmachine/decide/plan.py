@@ -10,6 +10,7 @@ from fivespot.api import Phase
 from fivespot.contract import EffectiveVerdict
 from fivespot.lending.cluster_api import MachineView
 from fivespot.lending.controls import Want
+from fivespot.lending.guard_marks import GuardMark
 from fivespot.lending.status import RefusedRequest
 from fivespot.runtime import Head
 from fivespot.runtime.telemetry import EventNote
@@ -26,12 +27,14 @@ class CreateChildren(msgspec.Struct, frozen=True):
     :param rehearse: send the Machine with ``dryRun=All`` before anything else (it has taints).
     :param machine: the Machine, if an earlier attempt got that far.
     :param labels: of the Machine, beside those of its template.
+    :param guard: the settings of the guard, if the machine gets one.
     """
 
     roles: tuple[ChildRole, ...]
     rehearse: bool
     machine: MachineView | None = None
     labels: tuple[tuple[str, str], ...] = ()
+    guard: GuardMark | None = None
 
 
 class CreateReleasingMachine(msgspec.Struct, frozen=True):

@@ -15,6 +15,7 @@ from ..observe.snapshot import Child, ChildRole, CreationDelay, Question, Snapsh
 from ..observe.stored_status import ReplacementCount
 from .adoption import left_alone
 from .announce import first_labels
+from .arming import first_mark, has_current_guard
 from .common_plans import ask, child_in, error, invalid, known_refusal, search_needed, unprepared, unreadable, waiting
 from .drain import DRAIN_AGAIN, edited_drain_patch
 from .launchable import cluster_missing, foreign_objects, kata_missing, version_problem
@@ -265,12 +266,13 @@ def _create(snapshot: Snapshot, verdict: EffectiveVerdict, want: Want, replaced:
     missing = tuple(role for role in ChildRole if role not in reused_roles)
     handback = snapshot.spec.handback
     labels = first_labels(snapshot) if handback is not None and handback.announce else ()
+    guard = first_mark(snapshot, reusable)
     return replace(
         pending,
         phase=Phase.ACTIVE,
         reason=Reason.MACHINE_CREATED,
         message=_WAITING_FOR_NODE,
-        steps=(CreateChildren(missing, rehearse=snapshot.spec.taints_on_machine, labels=labels),),
+        steps=(CreateChildren(missing, rehearse=snapshot.spec.taints_on_machine, labels=labels, guard=guard),),
         shutdown_requested=None,
     )
 
@@ -304,7 +306,7 @@ def _missing_prerequisite(snapshot: Snapshot, pending: Plan) -> Plan | None:
         return _cannot_create(snapshot, foreign)
     if world.templates.usable is Known.NO:
         return _cannot_create(snapshot, world.templates.why)  # B2.4
-    if problem := version_problem(snapshot):
+    if problem := version_problem(snapshot) or snapshot.spec.guard_problem:
         return _cannot_create(snapshot, problem)
     return None
 
@@ -371,6 +373,8 @@ def _leftovers(snapshot: Snapshot) -> tuple[tuple[Child, ...], tuple[Child, ...]
         if child.role is ChildRole.BOOTSTRAP and snapshot.spec.tainted and not snapshot.spec.taints_on_machine:
             # B2.7: release 0.2.0 made it from the same template without the taints.
             current = current and names.ANNOTATION_TAINTS in child.head.annotations
+        if child.role is ChildRole.BOOTSTRAP:
+            current = current and has_current_guard(snapshot, child)
         # B15.2: nothing is reused while the server is in use. Two ScheduledMachines of one server that each kept a
         # leftover would wait for each other for ever.
         usable = current and not child.deleting and not child.head.owners and not snapshot.others.in_use

@@ -8,6 +8,7 @@ from functools import partial
 from fivespot.api import names
 from fivespot.contract import SCHEDULE_PROJECTION
 from fivespot.lending.cluster_api import CLUSTER, CLUSTER_KIND, MACHINE, MACHINE_KIND, machine_version
+from fivespot.lending.host_status import UnconfirmedHandback
 from fivespot.lending.kinds import SCHEDULED_MACHINES
 from fivespot.runtime import (
     Cache,
@@ -27,6 +28,7 @@ from fivespot.runtime.cache.informer import Subscription
 from fivespot.runtime.objects import KindState
 
 from .protocols import NamedKind
+from .rejoins import Rejoins
 from .servers import ServerUsers
 from .sources import (
     CHILDREN,
@@ -73,6 +75,7 @@ class MachineInformers:
             partial(cache.informer, projection=CHILDREN), self._child_changed, self._kind_changed
         )
         self.servers = ServerUsers(self.scheduled_machines, lambda: self._machines, self._children.informers, enqueue)
+        self._rejoins = Rejoins(self.scheduled_machines, self.servers)
         # The definitions as decisions last saw them, until no machine names the kind any more.
         self._required: dict[GroupKind, KindFacts] = {}
         self._groups: dict[GroupKind, Subscription] = {}
@@ -102,6 +105,10 @@ class MachineInformers:
 
     def children(self, gk: GroupKind) -> Opened | None:
         return self._children.get(gk)
+
+    def rejoined(self, key: Key, unconfirmed: tuple[UnconfirmedHandback, ...]) -> frozenset[str]:
+        """Return the uids of those past Machines whose server has joined under another name."""
+        return self._rejoins.joined(key, unconfirmed, self._machines) if unconfirmed else frozenset()
 
     def relisting(self, kind: str, namespace: str) -> bool:
         """Whether the schedules of a kind are between two watches, and may have changed unseen."""
@@ -145,7 +152,7 @@ class MachineInformers:
             self._kinds,
             MACHINE_KIND,
             self._open_machines,
-            self._by_name,
+            self._by_machine,
             predicate=kept_part_changed,
             # B2.1: Machines are read at the version at which they are written, also when Cluster API is upgraded.
             version=partial(machine_version, wanted=self._capi_version),
@@ -198,6 +205,9 @@ class MachineInformers:
     def _by_name(self, change: Change) -> Iterable[Key]:
         # Children have the name of their ScheduledMachine, and a foreign object of that name matters as well.
         return () if self.scheduled_machines.get(change.key) is None else (change.key,)
+
+    def _by_machine(self, change: Change) -> Iterable[Key]:
+        return (*self._by_name(change), *self._rejoins.waiting_for(change))
 
     def _by_cluster(self, change: Change) -> Iterable[Key]:
         value = f"{change.key.namespace}/{change.key.name}"

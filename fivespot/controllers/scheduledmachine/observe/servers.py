@@ -14,6 +14,7 @@ from fivespot.lending.control_inputs import (
     Switches,
     read_own_controls,
     ruling_at,
+    with_host,
 )
 from fivespot.lending.controls import Want
 from fivespot.lending.servers import Server, read_server, server_at
@@ -28,6 +29,9 @@ _INDEX: Final = "server"
 _STOPPED_ON: Final = b'"stoppedOn"'
 """Searched for in the bytes, so that the status writes of an ordinary flip are not decoded."""
 _LONGEST_FIELD: Final = 2048
+
+_KEPT_BY_OWNER: Final = b'"keptByOwner"'
+"""The only control that is in status. A change of it concerns the other names too."""
 
 
 class _Endpoint(msgspec.Struct, frozen=True, gc=False):
@@ -81,6 +85,7 @@ class ServerUsers:
         self._claims: dict[Key, Server] = {}
         scheduled_machines.add_index(_INDEX, _by_spec)
         scheduled_machines.subscribe(self._scheduled_machine_changed)
+        scheduled_machines.subscribe(self._host_changed)
 
     def index(self, objects: Informer) -> None:
         """Follow the Machines, or the objects of one more kind."""
@@ -113,6 +118,10 @@ class ServerUsers:
         if before is not None and before != server:
             self._enqueue_others(key, (before,))
 
+    def names_on(self, key: Key, server: Server) -> set[Key]:
+        """Return the other names that have objects on a server."""
+        return self._marked(key, server)
+
     def object_changed(self, change: Change) -> None:
         """Enqueue the other names of the server of an object that came, began to go, or went."""
         head = change.object.head
@@ -123,6 +132,11 @@ class ServerUsers:
         elif names.ANNOTATION_SERVER in head.annotations and not change.initial:
             came_or_began_to_go = change.old is None or change.old.head.deleting != head.deleting
             self._enqueue_others(change.key, _occupied(head, None) if came_or_began_to_go else ())
+
+    def _host_changed(self, change: Change) -> None:
+        old = change.old
+        if old is not None and (_KEPT_BY_OWNER in old.raw) != (_KEPT_BY_OWNER in change.object.raw):
+            self._enqueue_others(change.key, filter(None, (server_named(old), _stopped_on(old))))
 
     def _scheduled_machine_changed(self, change: Change) -> None:
         old, key = change.old, change.key
@@ -185,6 +199,8 @@ class ServerUsers:
 def _taken_back(obj: Object, server: Server, now: datetime) -> TakenBack | None:
     """Return the block that a ScheduledMachine puts on the other names of its server, if any."""
     own = read_own_controls(_spec(obj), obj.head.annotations)
+    if _KEPT_BY_OWNER in obj.raw:
+        own = with_host(own, stored_status_of(obj).host.evidence, now)
     ruling = ruling_at(now, own)
     if not ruling.cause.blocks_server or not stored_status_of(obj).blocks_server(ruling.cause):
         return None

@@ -16,12 +16,15 @@ from fivespot.contract.late import READY_TIMEOUT
 from fivespot.contract.reclaim import Emergency, Reclaim, reclaim_in_force
 from fivespot.lending.cluster_api import ClusterApi, ClusterView, Known, MachineView
 from fivespot.lending.control_inputs import (
+    NO_KNOWN_CLOSE,
     Surroundings,
     read_own_controls,
     ruling_at,
 )
 from fivespot.lending.controls import HOLD, Ruling, Want
 from fivespot.lending.deadline import NO_DEADLINE, Deadline, DeadlineFacts, DeadlineTerms, deadline_of
+from fivespot.lending.host import NO_EVIDENCE, Host, HostFacts, follow_host
+from fivespot.lending.host_time import HostTimeFacts
 from fivespot.lending.ownership import machine_is_ours, machine_is_restored, machine_was_ours
 from fivespot.lending.pause import Pause, pause_in_force
 from fivespot.lending.status import RefusedRequest, read_instant
@@ -29,6 +32,7 @@ from fivespot.runtime import GroupKind, Head, Resource
 
 from ..timings import Timings
 from .booking import Booking
+from .instants import whole_second
 from .others import ALONE, Others
 from .spec import SpecView
 from .stored_status import LaunchCheck, StoredStatus
@@ -218,6 +222,7 @@ class Snapshot(msgspec.Struct, frozen=True, dict=True):
     :param due_wait: seconds for which a change that the schedule announced, and that is due, is still awaited.
     :param leading_for: seconds for which this process has been watching.
     :param booking: the server's first booking that is in force or still to come, under whichever name.
+    :param rejoined: uids of past Machines whose server has joined again under another name.
     """
 
     now: datetime
@@ -248,6 +253,7 @@ class Snapshot(msgspec.Struct, frozen=True, dict=True):
     others: Others = ALONE
     leading_for: float = math.inf
     booking: Booking | None = None
+    rejoined: frozenset[str] = frozenset()
 
     @cached_property
     def verdict(self) -> EffectiveVerdict:
@@ -276,6 +282,41 @@ class Snapshot(msgspec.Struct, frozen=True, dict=True):
             booked_from=self.booked,
         )
         return deadline_of(facts)
+
+    @cached_property
+    def host(self) -> Host:
+        """Return what is known of the server itself."""
+        return self.host_with(self.machine)
+
+    def host_with(self, machine: MachineView | None) -> Host:
+        """Return what is known of the server given a Machine, which this run may just have created."""
+        if self.stored.host is NO_EVIDENCE and (machine is None or not (machine.node_trouble or machine.guarded)):
+            return NO_EVIDENCE
+        facts = HostFacts(
+            now=whole_second(self.now),
+            machine=machine,
+            machine_unknown=self.world.machine_known is Known.UNKNOWN or self.disowned is not None,
+            infrastructure=next((child.head for child in self.ours if child.role is ChildRole.INFRASTRUCTURE), None),
+            server=self.spec.server,
+            pooled=self.spec.pooled,
+            schedule=self.world.resolution,
+            verdict=self.verdict,
+            booked_from=self.stored.booked_from,
+            settled=self.rejoined | {self.head.annotations.get(names.ANNOTATION_CONFIRMED, "")},
+        )
+        return follow_host(self.stored.host, facts)
+
+    def host_time_facts(self) -> HostTimeFacts:
+        """Return what the host's time depends on while the machine is wanted."""
+        hold = self.own_pause
+        return HostTimeFacts(
+            now=self.now,
+            terms=self.terms,
+            deadline=self.deadline,
+            ruling=self.ruling(),
+            hold_end=None if hold is None else hold.until,
+            booked_from=self.booked,
+        )
 
     @property
     def terms(self) -> DeadlineTerms:
@@ -376,6 +417,11 @@ class Snapshot(msgspec.Struct, frozen=True, dict=True):
             taken_back_at_once=taken_back is not None and taken_back.at_once,
         )
         own = read_own_controls(self.spec, self.head.annotations)
+        if (evidence := self.host.evidence) is not None and evidence.vacated_time is not None:
+            # A Machine whose kubelet is stopped for good has to go, even if the window of that stop is over.
+            dead_machine = self.machine is not None and not self.machine.deleting
+            if evidence.kept_by_owner or dead_machine:
+                own = msgspec.structs.replace(own, stopped_on_host_until=NO_KNOWN_CLOSE)
         booked = self.booking is not None and self.unwanted_for(self.booking) <= self.now
         return ruling_at(self.now, own, surroundings, active=active, handing_back=handing_back, booked=booked)
 

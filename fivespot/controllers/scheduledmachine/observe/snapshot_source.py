@@ -99,6 +99,7 @@ class SnapshotSource:
             others=others,
             booking=earlier(read_booking(annotations, now), others.booking) if annotations else others.booking,
             leading_for=running,
+            rejoined=self._informers.rejoined(obj.key, stored.host.unconfirmed),
         )
 
     def refreshed(self, snapshot: Snapshot) -> Snapshot:

@@ -31,6 +31,7 @@ CHILDREN: Final = Projection(
             names.ANNOTATION_TEMPLATE_HASH,
             names.ANNOTATION_SERVER,
             names.ANNOTATION_TAINTS,
+            names.ANNOTATION_GUARD,
             names.ANNOTATION_PAUSED,
         }
     ),

@@ -23,6 +23,7 @@ from fivespot.lending.control_inputs import (
     Switches,
     read_switches,
 )
+from fivespot.lending.guard_marks import guard_problem
 from fivespot.lending.large_objects import DEEPEST, around_spec
 from fivespot.lending.servers import Server, server_of
 from fivespot.runtime import GroupKind, Object
@@ -63,6 +64,8 @@ class SpecView(Switches, frozen=True):
     :param protected: it asks for emergency reclaim.
     :param kata: the bootstrap object gets the copy of the Kata configuration.
     :param kata_pending: not None while there is no such copy yet: why, or "" if it is just being made.
+    :param pooled: a pool chooses the server.
+    :param guarded: new machines get the guard; ``guard_problem`` says why they cannot.
     """
 
     schedule: Reference
@@ -84,6 +87,9 @@ class SpecView(Switches, frozen=True):
     handback: Handback | None = None
     ready_timeout: timedelta | None = None
     server: Server | None = None
+    pooled: bool = False
+    guarded: bool = False
+    guard_problem: str = ""
 
     @property
     def drains(self) -> bool:
@@ -183,6 +189,7 @@ def read_spec(body: Mapping[str, Any]) -> SpecView:
         problems += (
             "spec.infrastructureSpec.kind: must differ from bootstrapSpec.kind, since both objects have the same name",
         )
+    guarded = _mapping(spec.get("handback")).get("enforceOnHost") is True
     priority = spec.get("priority", 50)
     return replace(
         refers,
@@ -199,6 +206,9 @@ def read_spec(body: Mapping[str, Any]) -> SpecView:
         handback=read_handback(spec),
         ready_timeout=_duration(spec.get("readyTimeout")) or None,
         server=server_of(spec),
+        pooled=bool(_mapping(_mapping(spec.get("infrastructureSpec")).get("spec")).get("pool")),
+        guarded=guarded,
+        guard_problem=guard_problem(spec["bootstrapSpec"]) if guarded and not problems else "",
     )
 
 

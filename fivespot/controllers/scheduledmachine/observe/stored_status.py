@@ -19,6 +19,8 @@ from fivespot.contract.verdict_status import last_verdict
 from fivespot.lending.cluster_api import ChildRef
 from fivespot.lending.controls import Cause
 from fivespot.lending.deadline import Remembered
+from fivespot.lending.host import NO_EVIDENCE, Host
+from fivespot.lending.host_status import read_host, read_unconfirmed
 from fivespot.lending.large_objects import with_status_only
 from fivespot.lending.status import RefusedRequest, read_instant, read_refusal
 from fivespot.runtime import Condition, GroupKind, Object, find_condition
@@ -64,6 +66,7 @@ class StoredStatus(msgspec.Struct, frozen=True):
     handback_close: datetime | None = None
     handback_start: datetime | None = None
     unwritten_want: str = ""
+    host: Host = NO_EVIDENCE
 
     def remembered(self, schedule: Reference) -> Remembered:
         """Return what the deadline needs of the last run, for a machine that now follows ``schedule``."""
@@ -185,8 +188,10 @@ def read_stored_status(body: Mapping[str, Any]) -> StoredStatus:
     status = _mapping(body.get("status"))
     if not status:
         return StoredStatus()
+    has_host = "host" in status or "unconfirmedHandbacks" in status
     return StoredStatus(
         raw=status,
+        host=Host(read_host(status), read_unconfirmed(status)) if has_host else NO_EVIDENCE,
         phase=_text(status.get("phase")),
         schedule=last_verdict(status.get("spotSchedule")),
         reference_changed=read_instant(_mapping(status.get("spotSchedule")).get("referenceChangedTime")),

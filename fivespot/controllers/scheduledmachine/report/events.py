@@ -19,6 +19,7 @@ from ..decide.late import missed_deadline
 from ..decide.plan import Plan
 from ..observe.snapshot import Snapshot
 from .calendar_end import calendar_events
+from .host import host_events
 from .status import MESSAGE_LIMIT
 
 
@@ -31,7 +32,7 @@ _metadata_decoder: msgspec.json.Decoder[Mapping[str, Any]] = msgspec.json.Decode
 
 def status_events(snapshot: Snapshot, plan: Plan, new: Mapping[str, Any]) -> list[EventNote]:
     """B4.7: return the events of this run: a change of phase, a resolution lost or regained, a new obstacle."""
-    events = [*plan.events, *calendar_events(snapshot, new)]
+    events = [*plan.events, *calendar_events(snapshot, new), *host_events(snapshot)]
     if plan.phase != snapshot.stored.phase and plan.phase is Phase.EMERGENCY_REMOVE:
         events.append(EventNote(reason=Reason.EMERGENCY_RECLAIM, message=str(snapshot.reclaim), warning=True))
     elif plan.phase != snapshot.stored.phase:

@@ -29,13 +29,15 @@ def with_history(snapshot: Snapshot, plan: Plan, times: Timeliness, status: dict
         return status
     exists = "machineRef" in status or "infrastructureRef" in status or "bootstrapRef" in status
     exists = exists or snapshot.disowned is not None
+    host = snapshot.host
+    ready_changed = machine.ready_since if machine is not None else None
     facts = Facts(
         now=snapshot.now,
         wanted=not plan.want.down,
         ready=status.get("ready"),
         exists=exists,
         late=late_reason(status),
-        ready_changed=machine.ready_since if machine is not None else None,
+        ready_changed=host.vacated or ready_changed,
         deadline=stored.handback_deadline,
         renewed=machine is not None and machine.head.uid != stored.machine_uid,
         # Leftovers, and a Machine that only status names, do not take back a hand-back that has begun.
@@ -46,6 +48,8 @@ def with_history(snapshot: Snapshot, plan: Plan, times: Timeliness, status: dict
         requested=stored.start_requested,
         watched_for=snapshot.leading_for,
         stalled=stored.problem_reason == Reason.DELETION_STALLED,
+        vacated=host.vacated or stored.host.vacated,
+        unconfirmed_since=host.unconfirmed[-1].since if host.unconfirmed else None,
     )
     status["history"] = advance(stored.history, facts)
     return status

@@ -39,6 +39,7 @@ from ..observe.stored_status import read_stored_status, stored_status_of
 from ..timings import Timings
 from .differences import machine_progress_only, schedule_edited, schedule_text_only, text_only
 from .events import status_events, switch_events
+from .host import parting_events
 from .metrics import MachineMetrics
 from .status import build_status
 
@@ -144,7 +145,7 @@ class Reporter:
         if plan.overdue:
             self.metrics.overdue(record)
         if run.results.let_go:
-            self._record(snapshot, list(plan.events))
+            self._record(snapshot, [*plan.events, *parting_events(snapshot)])
             # No status is left to record the last hand-back.
             self.metrics.history.stored(record, snapshot, build_status(snapshot, plan))
             # The cache will show that the finalizer is gone; in case it does not, the key is requeued.

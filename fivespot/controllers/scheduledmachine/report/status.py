@@ -15,6 +15,7 @@ from fivespot.contract.verdict_status import resolved_condition, shown_verdict
 from fivespot.lending.cluster_api import Known, MachineView
 from fivespot.lending.controls import CAUSES, Want
 from fivespot.lending.health import WORKLOAD_CONDITIONS
+from fivespot.lending.host import NO_EVIDENCE, Host
 from fivespot.lending.pause import Pause
 from fivespot.lending.servers import read_server
 from fivespot.runtime import Condition, set_conditions
@@ -27,6 +28,7 @@ from ..decide.plan import Plan
 from ..observe.snapshot import Child, Snapshot
 from .calendar_end import calendar_warning
 from .history import with_history
+from .host import host_fields, host_vacated
 
 MESSAGE_LIMIT: Final = 1024
 
@@ -38,6 +40,8 @@ def build_status(snapshot: Snapshot, plan: Plan, times: Timeliness | None = None
     """
     times = times or timeliness(snapshot, plan)
     unreadable = _machine_unreadable(snapshot, plan)
+    created = snapshot.machine is None and plan.machine is not None
+    host = snapshot.host_with(plan.machine) if created else snapshot.host
     status: dict[str, Any] = {
         "phase": plan.phase.value,
         "message": _message(plan, unreadable),
@@ -51,8 +55,9 @@ def build_status(snapshot: Snapshot, plan: Plan, times: Timeliness | None = None
         **_machine_fields(snapshot, plan, unreadable),
         **_child_fields(snapshot, plan),
         **_time_fields(plan, times),
+        **({} if host is NO_EVIDENCE else host_fields(host)),
         "replacements": _replacements(plan),
-        "conditions": _conditions(snapshot, plan, unreadable, times.condition),
+        "conditions": _conditions(snapshot, plan, unreadable, times.condition, host),
     }
     present = {name: value for name, value in status.items() if value is not None}
     return with_history(snapshot, plan, times, present)
@@ -215,7 +220,9 @@ def _spot_schedule(snapshot: Snapshot, plan: Plan) -> dict[str, Any] | None:
     return shown
 
 
-def _conditions(snapshot: Snapshot, plan: Plan, unreadable: str, late: Condition | None) -> list[dict[str, Any]]:
+def _conditions(
+    snapshot: Snapshot, plan: Plan, unreadable: str, late: Condition | None, host: Host
+) -> list[dict[str, Any]]:
     existing = snapshot.stored.raw.get("conditions")
     wanted = [_ready(snapshot, plan), _machine_ready(plan)]
     if unreadable:
@@ -232,6 +239,7 @@ def _conditions(snapshot: Snapshot, plan: Plan, unreadable: str, late: Condition
         ConditionType.UP_TO_DATE: _up_to_date(snapshot, plan.machine),
         ConditionType.PAUSED: _paused(snapshot, plan),
         ConditionType.LATE: late,
+        ConditionType.HOST_VACATED: None if host is NO_EVIDENCE else host_vacated(host),
         ConditionType.CALENDAR_ENDING: calendar_warning(snapshot, plan),
         ConditionType.UNSUPPORTED_FIELDS: (
             Condition("UnsupportedFields", "True", "NotActedOn", _unsupported(snapshot))
@@ -304,7 +312,7 @@ def _up_to_date(snapshot: Snapshot, machine: MachineView | None) -> Condition | 
     if made_from is None:
         message = "the Machine was not created by this controller and does not say from which template"
         return Condition(ConditionType.UP_TO_DATE, "Unknown", Reason.NO_TEMPLATE_HASH, message)
-    if made_from == snapshot.spec.template_hash:
+    if made_from == snapshot.spec.template_hash and machine.guarded == snapshot.spec.guarded:
         return Condition(ConditionType.UP_TO_DATE, "True", "UpToDate")
     edited = "the spec or the source of spec.kata" if snapshot.spec.kata else "the spec"
     message = f"{edited} was edited since; the change takes effect with the next activation"

@@ -1,0 +1,111 @@
+"""Decides what a host's guard is told, and how long its receipt is awaited (contract B18.5 to B18.7). Pure.
+
+Cluster API never times a hook out. So ours is set only with our own deletion, the end of the wait is kept in the hook
+itself, and every way in which this controller lets go of a Machine removes it.
+"""
+
+from __future__ import annotations
+
+from datetime import datetime, timedelta
+from typing import Final
+
+from fivespot.api import names
+from fivespot.contract.guard import RECEIPT_WAIT, STOP_NOW, time_label
+from fivespot.lending.cluster_api import MachineView
+from fivespot.lending.controls import Drain, Want
+from fivespot.lending.guard_marks import sent_time
+from fivespot.lending.host_status import read_host
+from fivespot.lending.host_time import host_time
+from fivespot.lending.status import read_instant
+from fivespot.runtime.objects import replace, rfc3339
+
+from ..observe.instants import whole_second
+from ..observe.snapshot import Snapshot
+from .announce import Announcement, may_announce
+from .down import grace_end
+from .plan import DeleteMachine, DropFinalizer, PatchMachine, Plan
+
+_HOOK: Final = names.ANNOTATION_RECEIPT_HOOK
+_STATUS_WRITE: Final = timedelta(seconds=1)
+"""Our own status write causes no further run, so one is asked for."""
+
+
+def with_hook(snapshot: Snapshot, plan: Plan) -> Plan:
+    """Set the hook just before the deletion of a hand-back, or remove it before the ScheduledMachine goes."""
+    machine = snapshot.world.machine
+    if not plan.steps or machine is None or not machine.guarded:
+        return plan
+    *earlier, last = plan.steps
+    if isinstance(last, DropFinalizer) and machine.hooked:
+        return replace(plan, steps=(unhook(machine), *plan.steps))
+    if isinstance(last, DeleteMachine) and plan.want.down and _expects_receipt(snapshot, machine):
+        return replace(plan, steps=(*earlier, PatchMachine(machine, ((_HOOK, ""),), optional=True), last))
+    return plan
+
+
+def unhook(machine: MachineView) -> PatchMachine:
+    """Return the step that removes our hook."""
+    return PatchMachine(machine, ((_HOOK, None),), optional=True)
+
+
+def _expects_receipt(snapshot: Snapshot, machine: MachineView) -> bool:
+    # While the watch of Machines is broken, neither the end of the drain nor the receipt would be seen.
+    visible = bool(machine.node) and not snapshot.machines_outage
+    return visible and snapshot.host.vacated is None and snapshot.ruling().drain is not Drain.NONE
+
+
+def guard_orders(snapshot: Snapshot, plan: Plan, machine: MachineView) -> Announcement:
+    """Return what has to change in the label and the hook of a guarded Machine."""
+    if not may_announce(snapshot, plan, machine):
+        return Announcement()
+    orders = _follow_hook(snapshot, plan, machine) if machine.hooked else Announcement()
+    if snapshot.host.vacated is not None:
+        return orders
+    drain_over = machine.deleting and (machine.drained or plan.want is Want.KILLED)
+    shown = machine.head.labels.get(names.LABEL_STOP_AT)
+    if drain_over or (machine.deleting and shown == STOP_NOW):
+        label = STOP_NOW
+    else:
+        label = time_label(_next_time(snapshot, plan, machine))
+    return orders if label == shown else orders._replace(change={names.LABEL_STOP_AT: label})
+
+
+def _follow_hook(snapshot: Snapshot, plan: Plan, machine: MachineView) -> Announcement:
+    removal = Announcement(annotations={_HOOK: None})
+    if not machine.deleting:
+        # A manager stopped between its two requests. Unless this run deletes the Machine, the hook is left over.
+        return Announcement() if DeleteMachine in map(type, plan.steps) else removal
+    if plan.want is Want.KILLED or _receipt_is_stored(snapshot, machine):
+        return removal
+    unstored_receipt = None if snapshot.host.vacated is None else snapshot.now + _STATUS_WRITE
+    if not machine.drained:
+        return Announcement(wake=unstored_receipt)
+    latest = whole_second(snapshot.now) + RECEIPT_WAIT
+    wait_ends = read_instant(machine.head.annotations[_HOOK])
+    if wait_ends is None or wait_ends > latest:
+        return Announcement(annotations={_HOOK: rfc3339(latest)})
+    return removal if wait_ends <= snapshot.now else Announcement(wake=unstored_receipt or wait_ends)
+
+
+def _receipt_is_stored(snapshot: Snapshot, machine: MachineView) -> bool:
+    written = read_host(snapshot.stored.raw)
+    return written is not None and written.machine_uid == machine.head.uid and written.vacated_time is not None
+
+
+def _next_time(snapshot: Snapshot, plan: Plan, machine: MachineView) -> datetime | None:
+    if not snapshot.spec.guarded:
+        # The field was turned off. The guard stays until the Machine goes, and only confirms.
+        return None
+    sent = sent_time(machine.head)
+    facts = replace(snapshot.host_time_facts(), sent=sent, deleted=read_instant(machine.head.deletion_timestamp))
+    if plan.want.down:
+        begun = plan.shutdown_requested or snapshot.shutdown_begun or whole_second(snapshot.now)
+        facts = replace(facts, drain_start=plan.next_cleanup or grace_end(snapshot, plan.want, begun))
+    time = host_time(facts)
+    if sent is None or facts.ruling.freezes or (time is not None and time < sent):
+        return time
+    # The host would get more time. In doubt the owner wins, as in the first moments of a manager.
+    unsure = plan.quiet or (snapshot.deadline.schedule_silent and snapshot.deadline.close is None)
+    # A host that is off must not start its kubelet again for the sake of a drain that began too late.
+    expired = plan.want.down and sent <= snapshot.now
+    return sent if unsure or expired else time

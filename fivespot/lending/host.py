@@ -1,0 +1,263 @@
+"""What is known of a lent server itself, as opposed to the API objects that stand for it (contract B18). Pure.
+
+A worked night
+--------------
+A schedule is active from 19:00 to 07:00. The machine has ``handback: {deadline: 0s, enforceOnHost: true}``.
+
+=====  =============  ==================================================================================================
+19:00  GUARDED        The Machine is created. Its bootstrap data bring the guard and the host's time, 06:59:30.
+06:53  GUARDED        The Machine gets our hook and is deleted. Cluster API drains its Node, then waits at the hook.
+06:55  VACATED        The guard has heard that the drain is over, and its receipt is on the Machine. Status stores it,
+                      because the node controller soon overwrites it. The hook is removed, and the provider cleans up.
+19:00  GUARDED        The next Machine is created. At 03:00 the host is cut off.
+06:59  NOT_CONFIRMED  The wait for the receipt has ended, and the Machine is gone. Nobody hears the host free itself.
+19:02  GUARDED        The server has joined again, so nothing of the last night runs on it.
+=====  =============  ==================================================================================================
+
+Without the guard the state is NO_EVIDENCE all night. It becomes NOT_CONFIRMED if the node was not Ready when last seen
+before its infrastructure was deleted: a provider that cannot reach a server lets its objects go all the same.
+
+Evidence is gathered in ``status.host`` while a Machine exists, and judged once, when it is gone. So a restart of the
+manager loses nothing. :mod:`.host_time` says when the guard acts.
+"""
+
+from __future__ import annotations
+
+from datetime import datetime, timedelta
+from enum import Enum, auto
+from typing import Final
+
+import msgspec
+
+from fivespot.api import Reason, names
+from fivespot.contract import EffectiveVerdict, Resolution, Resolved
+from fivespot.contract.guard import StopCause
+from fivespot.contract.handback import announced_close
+from fivespot.runtime.objects import Head, replace
+
+from .cluster_api import MachineView
+from .guard_marks import read_mark, receipt_of, sent_time
+from .host_status import HostStatus, LentServer, UnconfirmedHandback
+from .servers import Server, read_server
+from .status import read_instant
+
+_MOST_UNCONFIRMED: Final = 8
+"""A machine that draws on a pool can leave another server in doubt each night. The latest are kept."""
+_FOR_BOOKING: Final = timedelta(minutes=1)
+"""A guard that stops no more than this ahead of a booking does so for that booking."""
+
+
+class HostState(Enum):
+    """What condition HostVacated says."""
+
+    NO_EVIDENCE = auto()
+    """There is no guard, and no reason for doubt."""
+    GUARDED = auto()
+    """A guarded Machine exists, and its guard has not reported."""
+    VACATED = auto()
+    """The guard of the present or last Machine has reported the server free."""
+    NOT_CONFIRMED = auto()
+    """A Machine is gone, and its jobs may still run. This outranks what is known of a later Machine."""
+
+
+class Host(msgspec.Struct, frozen=True):
+    """Everything that is known of the servers of one ScheduledMachine."""
+
+    evidence: HostStatus | None = None
+    unconfirmed: tuple[UnconfirmedHandback, ...] = ()
+
+    @property
+    def state(self) -> HostState:
+        if self.unconfirmed:
+            return HostState.NOT_CONFIRMED
+        if self.vacated is not None:
+            return HostState.VACATED
+        lent = self.evidence is not None and self.evidence.guarded
+        return HostState.GUARDED if lent else HostState.NO_EVIDENCE
+
+    @property
+    def vacated(self) -> datetime | None:
+        """When the server of the present or last Machine was free, by its receipt."""
+        return None if self.evidence is None else self.evidence.vacated_time
+
+
+NO_EVIDENCE: Final = Host()
+
+
+class HostFacts(msgspec.Struct, frozen=True, kw_only=True):
+    """What the controller sees at one instant."""
+
+    now: datetime
+    machine: MachineView | None
+    machine_unknown: bool
+    """The last Machine may exist although none is seen."""
+    infrastructure: Head | None
+    server: Server | None
+    """The server that the spec names. The Machine's own mark outranks it."""
+    pooled: bool
+    schedule: Resolution
+    verdict: EffectiveVerdict
+    booked_from: datetime | None
+    """The first booking as of the last run, which the host has been told of."""
+    settled: frozenset[str]
+    """Uids of Machines whose hand-back a person has confirmed, or whose server has joined under another name."""
+
+
+def follow_host(known: Host, facts: HostFacts) -> Host:
+    """Return what is known now, from what was known at the last run."""
+    machine = facts.machine
+    evidence = known.evidence
+    unconfirmed = known.unconfirmed
+
+    if evidence is not None and _is_gone(evidence, facts):
+        if evidence.doubt:
+            unconfirmed = (*unconfirmed, _left_in_doubt(evidence, facts.now))[-_MOST_UNCONFIRMED:]
+        evidence = _once_gone(evidence) if machine is None else None
+
+    if machine is not None:
+        evidence = _gather(evidence, machine, facts)
+        unconfirmed = tuple(each for each in unconfirmed if not _is_superseded(each, machine))
+    elif evidence is not None and _window_is_over(evidence, facts):
+        evidence = _without_window(evidence)
+    elif evidence is not None:
+        evidence = _with_close(evidence, facts)
+
+    if evidence is not None and not (evidence.guarded or evidence.doubt or evidence.window_start):
+        evidence = None
+    return Host(evidence, tuple(each for each in unconfirmed if each.machine_uid not in facts.settled))
+
+
+def has_joined_again(earlier: LentServer, machine: MachineView) -> bool:
+    """Whether a Machine has joined from the server of an earlier one."""
+    if not _has_joined(machine):
+        return False
+    if earlier.provider_id and earlier.provider_id == machine.provider_id:
+        return True
+    before = read_server(earlier.server)
+    now = read_server(machine.head.annotations.get(names.ANNOTATION_SERVER))
+    return before is not None and now is not None and before.same_as(now)
+
+
+def _has_joined(machine: MachineView) -> bool:
+    return bool(machine.node) and (machine.node_trouble is None or receipt_of(machine) is not None)
+
+
+def _is_superseded(handback: UnconfirmedHandback, own_machine: MachineView) -> bool:
+    if handback.machine_uid == own_machine.head.uid:
+        # The Machine only seemed to be gone, as to a cache that lagged.
+        return True
+    if not handback.server and not handback.provider_id:
+        # Nothing identifies this guarded server, so the name of its ScheduledMachine has to.
+        return _has_joined(own_machine)
+    return has_joined_again(handback, own_machine)
+
+
+def _is_gone(evidence: HostStatus, facts: HostFacts) -> bool:
+    if facts.machine is None:
+        return not facts.machine_unknown
+    return facts.machine.head.uid != evidence.machine_uid
+
+
+def _left_in_doubt(evidence: HostStatus, now: datetime) -> UnconfirmedHandback:
+    return UnconfirmedHandback(
+        machine_uid=evidence.machine_uid,
+        server=evidence.server,
+        provider_id=evidence.provider_id,
+        reason=evidence.doubt,
+        since=now,
+    )
+
+
+def _once_gone(evidence: HostStatus) -> HostStatus:
+    """Keep what outlasts a Machine: its receipt, and the window that a replacement belongs to."""
+    return replace(evidence, guarded=evidence.vacated_time is not None, doubt="", stop_time=None)
+
+
+def _gather(evidence: HostStatus | None, machine: MachineView, facts: HostFacts) -> HostStatus:
+    """Add what a Machine shows now to the evidence about it."""
+    server = read_server(machine.head.annotations.get(names.ANNOTATION_SERVER)) or facts.server
+    mark = read_mark(machine.head)
+    if evidence is None:
+        evidence = HostStatus(
+            machine_uid=machine.head.uid,
+            server="" if server is None else server.encode(),
+            window_start=None if mark is None else mark.window_start,
+        )
+    if facts.pooled:
+        evidence = replace(evidence, provider_id=machine.provider_id)
+    if mark is not None:
+        return _gather_guarded(evidence, machine, facts)
+    keeps_system = bool(evidence.provider_id) or (server is not None and bool(server.endpoint))
+    in_doubt = keeps_system and _was_not_ready(evidence, machine, facts.infrastructure)
+    return replace(evidence, doubt=Reason.NODE_NOT_READY.value if in_doubt else "")
+
+
+def _was_not_ready(evidence: HostStatus, machine: MachineView, infrastructure: Head | None) -> bool:
+    """Whether the node was not Ready when last seen before the deletion of its infrastructure."""
+    trouble = machine.node_trouble
+    teardown = None if infrastructure is None else read_instant(infrastructure.deletion_timestamp)
+    if teardown is None and not machine.tearing_down:
+        return trouble is not None
+    # A clean-up that works stops the kubelet too. From here on only trouble counts that began earlier.
+    since = None if trouble is None else trouble.since
+    return bool(evidence.doubt) or (since is not None and teardown is not None and since < teardown)
+
+
+def _gather_guarded(evidence: HostStatus, machine: MachineView, facts: HostFacts) -> HostStatus:
+    if _window_is_over(evidence, facts):
+        evidence = _without_window(evidence)
+    if evidence.vacated_time is not None:
+        return _with_close(evidence, facts)
+    if evidence.window_start is None and facts.verdict.active:
+        # A hold or an outage has kept the Machine into a further window.
+        evidence = replace(evidence, window_start=facts.now)
+    evidence = replace(_with_close(evidence, facts), guarded=True)
+
+    receipt = receipt_of(machine)
+    if receipt is None:
+        # No job has run on a server that never became a Node.
+        doubt = Reason.NO_RECEIPT.value if machine.node else ""
+        return replace(evidence, doubt=doubt, stop_time=sent_time(machine.head))
+
+    # The host's clock is believed between the Machine's creation and now.
+    created = read_instant(machine.head.creation_timestamp) or facts.now
+    vacated = min(max(receipt.at, created), facts.now)
+    evidence = replace(evidence, doubt="", stop_time=None, vacated_time=vacated, vacated_cause=str(receipt.cause))
+    in_window = evidence.window_start is not None and evidence.window_start <= vacated
+    for_booking = facts.booked_from is not None and facts.booked_from - _FOR_BOOKING <= vacated
+    unasked = receipt.cause == StopCause.TAKE_BACK or not (machine.deleting or for_booking)
+    evidence = replace(evidence, kept_by_owner=in_window and unasked)
+    return _without_window(evidence) if _window_is_over(evidence, facts) else evidence
+
+
+def _current_report(facts: HostFacts) -> Resolved | None:
+    """Return the schedule's status unless it is outdated."""
+    schedule = facts.schedule
+    if not isinstance(schedule, Resolved) or schedule.display.behind:
+        return None
+    return schedule if schedule.until is None or facts.now < schedule.until else None
+
+
+def _window_is_over(evidence: HostStatus, facts: HostFacts) -> bool:
+    """Whether the schedule has closed, perhaps while no manager ran. One that says nothing has not."""
+    if facts.verdict.known and not facts.verdict.active:
+        return True
+    report = _current_report(facts)
+    if report is None:
+        return False
+    if evidence.window_close is not None:
+        return evidence.window_close <= facts.now
+    opened = read_instant(report.display.last_transition_time)
+    return opened is not None and evidence.vacated_time is not None and evidence.vacated_time < opened
+
+
+def _with_close(evidence: HostStatus, facts: HostFacts) -> HostStatus:
+    """Follow a close that is moved: a window that an override prolongs is still the same window."""
+    report = _current_report(facts)
+    if report is None or evidence.window_start is None:
+        return evidence
+    return replace(evidence, window_close=announced_close(report, facts.now))
+
+
+def _without_window(evidence: HostStatus) -> HostStatus:
+    return replace(evidence, window_start=None, window_close=None, kept_by_owner=False)

@@ -1,0 +1,454 @@
+"""B18: the manager and an imitated guard, judged by what runs on the simulated server."""
+
+from __future__ import annotations
+
+from datetime import timedelta
+
+import pytest
+
+from fivespot.api import names
+from fivespot.contract.history import read_history
+from fivespot.forecast.forecast import Period
+from fivespot.forecast.lending import Window, foresee
+from fivespot.forecast.situation import situation_of
+from fivespot.lending.bookings import new_reclaim
+from fivespot.lending.pause import Pause
+from fivespot.testing.clusterapi import SIMULATED
+from fivespot.testing.faults import Fail
+from support.nights import ADDRESS, SCHEDULES, SSH, at, lent
+from unit.controllers.scheduledmachine.limits.leases import lease
+
+pytestmark = pytest.mark.virtual_time
+
+GUARDED = ("False", "Guarded")
+VACATED = ("True", "ReceiptReceived")
+NO_RECEIPT = ("Unknown", "NoReceipt")
+HOOK = names.ANNOTATION_RECEIPT_HOOK
+
+
+def hold(night, until=None):
+    night.rig.annotate({names.ANNOTATION_PAUSED: Pause(until=until and at(until)).encode()})
+
+
+def book(night, start, end):
+    booking = new_reclaim("owner", at(3), start=at(start), until=at(end))
+    night.rig.annotate({booking.key: booking.encode()})
+
+
+# The receipt
+
+
+@pytest.mark.contract("B18.3", "B18.6", "B18.8")
+@pytest.mark.parametrize("fault", [None, "sshd down"])
+async def test_the_server_is_freed_after_the_drain_and_says_so(fault):
+    async with lent() as night:
+        assert night.vacated == GUARDED
+        assert night.rig.child(night.rig.bootstraps)["spec"]["files"]
+        assert not night.hooked
+        if fault:
+            night.host.fail(fault)
+        night.start_endless_job()
+        await night.until(17.9)
+        assert night.host.running
+        await night.until(19)
+        assert not night.host.running
+        assert not night.rig.present()
+        assert night.vacated == VACATED
+        assert read_history(night.rig.status["history"]).past()[0].gone == night.status.vacated
+        night.host.recover()
+        await night.until(32)
+        assert night.host.running
+        assert night.vacated == GUARDED
+        assert night.returns == {"on time": 1}
+        assert not night.warnings
+
+
+@pytest.mark.contract("B18.1", "B18.6")
+async def test_the_wait_for_a_receipt_fits_into_the_reserve_even_across_a_restart():
+    async with lent() as night:
+        night.start_endless_job()
+        night.host.fail("cut off")
+        await night.until(18.7)
+        assert night.hooked
+        await night.stop_manager()
+        await night.start_manager()
+        await night.until(19.4)
+        assert not night.rig.present()
+        await night.until(20)
+        assert not night.host.running
+        assert night.vacated == NO_RECEIPT
+        assert night.returns == {"not confirmed": 1}
+
+
+@pytest.mark.contract("B18.8")
+async def test_a_stored_receipt_outranks_what_overwrites_it_and_a_slow_teardown():
+    async with lent(script={"address": ADDRESS, "deleteAfterSeconds": 600, **SSH}) as night:
+        await night.until(14)
+        night.host.fail("off")
+        await night.stop_manager()
+        await night.until(16)
+        await night.start_manager()
+        await night.until(25)
+        assert night.vacated == VACATED
+        assert night.returns == {"on time": 1}
+        assert not night.warnings
+
+
+@pytest.mark.contract("B18.6")
+async def test_the_hook_stays_until_the_receipt_is_in_status():
+    async with lent() as night:
+        await night.until(13.05)
+        night.rig.fail(Fail(403), "patch", "scheduledmachines/status")
+        await night.until(13.8)
+        assert night.hooked
+        await night.stop_manager()
+        night.rig.cluster.faults.clear()
+        await night.start_manager()
+        await night.until(15)
+        assert night.vacated == VACATED
+
+
+@pytest.mark.contract("B18.3", "B18.9")
+@pytest.mark.parametrize("back", [25, 35], ids=["by day", "in the next window"])
+@pytest.mark.parametrize("receipt_lags", [False, True])
+async def test_without_a_manager_the_server_is_back_on_time_and_the_next_night_is_not_lost(back, receipt_lags):
+    async with lent() as night:
+        night.start_endless_job()
+        await night.stop_manager()
+        if receipt_lags:
+            night.host.fail("cut off")
+        await night.until(20)
+        assert not night.host.running
+        await night.until(back)
+        await night.start_manager()
+        await night.until(back + 0.5)
+        night.host.recover()
+        await night.until(38)
+        assert night.host.running
+        assert night.vacated == GUARDED
+        assert night.returns == {"on time": 1}
+        assert receipt_lags or not night.warnings
+
+
+@pytest.mark.contract("B18.3")
+async def test_a_receipt_after_the_deadline_is_late():
+    async with lent() as night:
+        hold(night, 23)
+        await night.until(25)
+        assert night.vacated == VACATED
+        assert night.returns == {"late": 1}
+
+
+# The host's time
+
+
+@pytest.mark.contract("B18.5")
+async def test_each_control_moves_or_lifts_the_hosts_time():
+    async with lent() as night:
+        assert night.host_time == at(19.5)
+        steps = [
+            (lambda: night.move_close(25), at(24.5)),
+            (lambda: night.move_close(18), at(17.5)),
+            (lambda: hold(night, 10), at(17.5)),
+            (lambda: hold(night, 26), at(27)),
+            (lambda: hold(night), "never"),
+            (lambda: book(night, 22, 24), at(21.5)),
+            (lambda: night.restrictions.lease_observed(lease("repairs")), "never"),
+            (lambda: night.restrictions.lease_observed(lease()), at(21.5)),
+            (lambda: night.rig.annotate({names.ANNOTATION_PAUSED: None}), at(17.5)),
+            (lambda: night.rig.of(SCHEDULES).delete(), at(17.5)),
+        ]
+        for number, (change, expected) in enumerate(steps, 1):
+            change()
+            await night.until(3 + number / 2)
+            assert night.host_time == expected, number
+
+
+@pytest.mark.contract("B18.5")
+async def test_a_close_without_notice_leaves_the_shortest_grace_and_min_drain():
+    async with lent(settings={"shortest_grace": timedelta(minutes=2)}) as night:
+        night.start_endless_job()
+        night.move_close(2)
+        await night.until(3.2)
+        assert night.host_time == at(6)
+        await night.until(5.99)
+        assert night.host.running
+
+
+@pytest.mark.contract("B18.5")
+async def test_a_machine_that_waits_for_the_limit_on_deletions_keeps_min_drain():
+    async with lent(settings={"max_deletions_per_minute": 1}) as night:
+        night.lend("first", (1, 20), script={"address": "192.0.2.18", **SSH}, gracefulShutdownTimeout="0s")
+        await night.until(5)
+        night.rig.named("first").edit(enabled=False)
+        await night.until(5.1)
+        night.move_close(2)
+        await night.until(5.5)
+        assert night.status.reason == "DeletionRateLimited"
+        assert night.host_time == night.status.next_cleanup + timedelta(minutes=1)
+
+
+@pytest.mark.contract("B18.5")
+async def test_a_restart_tells_the_host_nothing():
+    async with lent() as night:
+        patches = night.rig.watch("patch", "machines")
+        await night.stop_manager()
+        await night.start_manager()
+        await night.until(12)
+        assert not patches.sent
+
+
+@pytest.mark.contract("B18.5")
+async def test_a_paused_cluster_passes_nothing_on_and_the_warning_has_the_time():
+    async with lent() as night:
+        night.rig.pause_cluster(on=True)
+        await night.until(4)
+        night.move_close(28)
+        await night.until(5)
+        assert night.rig.state("Late") == ("False", "HandbackAtRisk")
+        assert "00:19:30" in night.status.condition("Late").message
+        await night.until(20)
+        assert not night.host.running
+
+
+# The hook
+
+
+@pytest.mark.contract("B18.5", "B18.7")
+async def test_a_refused_deletion_leaves_no_hook_and_the_owner_still_gets_the_server():
+    async with lent() as night:
+        night.rig.fail(Fail(403), "delete", "machines")
+        await night.until(13.1)
+        assert night.status.phase == "Error"
+        assert not night.hooked
+        await night.until(19)
+        night.rig.edit(priority=60)
+        await night.until(19.8)
+        assert not night.host.running
+
+
+@pytest.mark.contract("B18.7")
+async def test_a_refused_hook_does_not_keep_the_machine():
+    async with lent() as night:
+        night.rig.fail(Fail(403), "patch", "machines")
+        await night.until(14)
+        assert not night.rig.present()
+        assert night.vacated == NO_RECEIPT
+
+
+@pytest.mark.contract("B18.7")
+async def test_a_hook_without_a_deletion_is_removed():
+    async with lent() as night:
+        night.rig.of(night.rig.machines).annotate({HOOK: ""})
+        await night.until(3.1)
+        assert not night.hooked
+
+
+@pytest.mark.contract("B18.6")
+@pytest.mark.parametrize("minute", [4, 13.2], ids=["while lent", "during the wait"])
+async def test_the_kill_switch_awaits_no_receipt(minute):
+    async with lent() as night:
+        night.host.fail("cut off")
+        await night.until(minute)
+        night.rig.edit(killSwitch=True)
+        await night.until(minute + 0.1)
+        assert not night.rig.present()
+        assert night.vacated == NO_RECEIPT
+
+
+@pytest.mark.contract("B18.6")
+async def test_a_machine_that_somebody_else_deletes_awaits_no_receipt_and_is_replaced():
+    async with lent() as night:
+        night.rig.of(night.rig.machines).delete()
+        await night.until(3.05)
+        assert night.rig.find_machine() is None
+        await night.until(5)
+        assert night.host.running
+        assert night.vacated == GUARDED
+
+
+@pytest.mark.contract("B18.7")
+@pytest.mark.parametrize("how", ["orphaned", "finalizer forced", "finalizer removed by hand"])
+async def test_no_hook_outlasts_its_scheduled_machine(how):
+    async with lent(settings={"force_finalizer_on_timeout": True}, nodeDrainTimeout="0s") as night:
+        night.rig.of(night.rig.machines).annotate({"pre-drain.delete.hook.machine.cluster.x-k8s.io/stuck": ""})
+        await night.until(18.5)
+        assert night.hooked
+        if how == "orphaned":
+            night.rig.patch(metadata={"finalizers": [names.FINALIZER, "orphan"]})
+        # Without a receipt nothing else ends the hook.
+        night.host.fail("cut off")
+        night.rig.delete()
+        if how == "finalizer removed by hand":
+            night.rig.patch(metadata={"finalizers": None})
+        await night.until({"orphaned": 18.6, "finalizer forced": 28.6, "finalizer removed by hand": 21.5}[how])
+        assert night.rig.find() is None
+        assert not night.hooked
+
+
+@pytest.mark.contract("B18.6")
+async def test_a_small_reserve_gets_a_warning():
+    async with lent() as night:
+        night.rig.edit(handback={"reserve": "45s"})
+        await night.until(4)
+        assert night.warnings == {"ReserveTooShort"}
+
+
+# A stop on the host
+
+
+@pytest.mark.contract("B18.9")
+@pytest.mark.parametrize("held", [False, True])
+async def test_a_take_back_lasts_until_the_next_window_as_foreseen(held):
+    async with lent() as night:
+        night.start_endless_job()
+        if held:
+            hold(night, 10)
+        night.host.take_back()
+        await night.until(3.2)
+        assert not night.rig.present()
+        assert night.status.decided_by == "StoppedOnHost"
+        windows = [Window(at(1), at(29)), Window(at(30), at(50))]
+        forecast = foresee(situation_of(night.rig.get(), at(3.2)), windows, Period(at(3.2), at(60)))
+        assert [lending.start for lending in forecast.lendings] == [at(30)]
+
+        creations = night.rig.watch("create", "machines")
+        night.move_close(29)
+        await night.stop_manager()
+        await night.start_manager()
+        await night.until(29.9)
+        assert not creations.sent
+        await night.until(32)
+        assert night.host.running
+        assert night.returns == {"on time": 1}
+        assert not night.warnings
+
+
+@pytest.mark.contract("B18.5", "B18.9")
+async def test_under_a_switch_the_host_has_no_time_and_a_take_back_lasts_until_it_was_off():
+    async with lent() as night:
+        night.rig.of((SCHEDULES[0], "ManualSchedule")).add({"enabled": True})
+        await night.until(4)
+        night.rig.edit(schedule={"kind": "ManualSchedule"})
+        await night.until(5)
+        assert night.host_time == "never"
+        night.host.take_back()
+        await night.until(25)
+        assert not night.rig.present()
+        night.rig.active(False)
+        await night.until(26)
+        night.rig.active(True)
+        await night.until(28)
+        assert night.host.running
+
+
+@pytest.mark.contract("B18.9")
+async def test_a_take_back_keeps_the_server_from_its_other_names():
+    async with lent() as night:
+        night.lend("other", (1, 29), guard=False)
+        await night.until(4)
+        night.host.take_back()
+        await night.until(19)
+        assert not night.host.running
+        await night.until(21)
+        assert night.rig.named("other").is_up
+
+
+@pytest.mark.contract("B18.9")
+async def test_a_host_refuses_the_replacement_after_a_take_back_that_nobody_heard():
+    async with lent() as night:
+        night.host.fail("cut off")
+        night.host.take_back()
+        night.rig.of(night.rig.machines).delete()
+        await night.until(5)
+        night.host.recover()
+        await night.until(12)
+        assert night.rig.is_up
+        assert not night.host.running
+        await night.until(32)
+        assert night.host.running
+
+
+@pytest.mark.contract("B18.9")
+async def test_a_host_that_did_not_hear_of_a_later_close_stays_with_its_owner():
+    async with lent() as night:
+        night.host.fail("cut off")
+        night.move_close(29)
+        await night.until(20)
+        night.host.recover()
+        await night.until(21)
+        assert not night.rig.present()
+        assert night.status.decided_by == "StoppedOnHost"
+        assert night.rig.state("Late") is None
+
+
+@pytest.mark.contract("B18.9")
+async def test_a_server_that_freed_itself_for_a_booking_is_lent_again_after_it():
+    async with lent(nodeDrainTimeout="1m") as night:
+        book(night, 8, 10)
+        await night.until(4)
+        await night.stop_manager()
+        await night.until(8)
+        assert not night.host.running
+        await night.start_manager()
+        await night.until(12)
+        assert night.host.running
+
+
+# The field
+
+
+@pytest.mark.contract("B18.4")
+async def test_the_field_acts_from_the_next_join_and_replaces_no_machine():
+    async with lent(guard=False) as night:
+        node = night.rig.node_name
+        night.rig.edit(handback={"enforceOnHost": True})
+        await night.until(12)
+        assert night.rig.node_name == node
+        assert night.vacated is None
+        assert night.status.condition("UpToDate").is_false
+        await night.until(32)
+        assert night.host.guarded
+        night.rig.edit(handback={"enforceOnHost": False})
+        await night.until(33)
+        assert night.host_time == "never"
+        await night.until(51)
+        assert night.returns == {"on time": 2}
+
+
+@pytest.mark.contract("B18.4")
+async def test_a_kind_that_cannot_be_guarded_is_reported_ahead_and_not_lent():
+    async with lent() as night:
+        await night.rig.cluster.install(*SIMULATED.definitions())
+        night.rig.edit(bootstrapSpec={"kind": SIMULATED.bootstrap.kind})
+        await night.until(5)
+        assert night.rig.state("Launchable") == ("False", "GuardUnsupported")
+        assert night.host.running
+        await night.until(32)
+        assert not night.rig.present()
+
+
+@pytest.mark.contract("B18.4")
+async def test_a_bootstrap_object_without_the_guard_is_not_reused_for_a_guarded_machine():
+    async with lent(guard=False) as night:
+        await night.until(29)
+        night.rig.fail(Fail(403), "create", "machines")
+        await night.until(31)
+        assert night.rig.present() == ["K0sWorkerConfig"]
+        night.rig.edit(handback={"enforceOnHost": True})
+        await night.until(33)
+        night.rig.cluster.faults.clear()
+        await night.until(42)
+        bootstrap = night.rig.child(night.rig.bootstraps)
+        assert bootstrap["spec"]["files"]
+        marks = {each["metadata"]["annotations"][names.ANNOTATION_GUARD] for each in (bootstrap, night.rig.machine())}
+        assert len(marks) == 1
+
+
+@pytest.mark.contract("B18.10")
+@pytest.mark.parametrize("guard", [False, True])
+async def test_a_template_sets_neither_the_label_nor_the_hook(guard):
+    template = {"labels": {names.LABEL_STOP_AT: "never"}, "annotations": {HOOK: ""}}
+    async with lent(guard=guard, machineTemplate=template) as night:
+        assert not night.hooked
+        assert night.rig.machine()["metadata"]["labels"].get(names.LABEL_STOP_AT) != "never"
