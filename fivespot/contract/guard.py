@@ -1,0 +1,79 @@
+"""What the manager and the guard on a host say to each other (contract B18 and B19). Pure.
+
+They never talk directly. Cluster API copies a label from the Machine to the Node, which gives the guard its time. It
+also copies the message of the Node's Ready condition to the Machine, which brings the guard's receipt back.
+
+A host keeps the guard of the release that lent it, so these formats may be extended but not changed.
+"""
+
+from __future__ import annotations
+
+import re
+from datetime import UTC, datetime, timedelta
+from enum import StrEnum
+from typing import Final, NamedTuple
+
+STOP_NEVER: Final = "never"
+"""The label's value that lifts the host's time. A label that is missing changes nothing."""
+STOP_NOW: Final = "now"
+"""The label's value once the drain is over."""
+
+STOP_AHEAD: Final = timedelta(seconds=30)
+"""How long before the deadline the guard begins to stop. The label has that earlier time."""
+SLOW_POLL: Final = timedelta(seconds=31)
+"""Between two readings of the Node, so that no minute has more than two."""
+FAST_POLL: Final = timedelta(seconds=5)
+"""The same during a drain, and between repetitions of the receipt."""
+TERM_GRACE: Final = timedelta(seconds=10)
+"""From SIGTERM to SIGKILL."""
+RECEIPT_WAIT: Final = timedelta(seconds=60)
+"""How long after the drain the manager waits for the receipt. It covers a slow poll and the stop."""
+
+_UNIX_TIME: Final = re.compile(r"[1-9][0-9]{0,10}")
+_RECEIPT: Final = re.compile(r"fivespot: vacated at ([0-9-]{10}T[0-9:]{8}Z) \(([a-z-]+), lending ([0-9a-f]+)\)")
+
+
+class StopCause(StrEnum):
+    """Why a guard ended a lending."""
+
+    DRAINED = "drained"
+    DEADLINE = "deadline"
+    TAKE_BACK = "take-back"
+    REMOVED = "removed"
+    """The Node was deleted, or the host was reset, before the guard heard anything else."""
+
+
+class Receipt(NamedTuple):
+    """A guard's statement that neither the kubelet nor a container of the cluster runs any more."""
+
+    at: datetime
+    cause: StopCause
+    lending: str
+
+    def encode(self) -> str:
+        """Return the text that the guard writes."""
+        time = f"{self.at.astimezone(UTC):%Y-%m-%dT%H:%M:%SZ}"
+        return f"fivespot: vacated at {time} ({self.cause}, lending {self.lending})"
+
+
+def read_receipt(message: str) -> Receipt | None:
+    """Return the receipt within a condition's message, if there is one."""
+    found = _RECEIPT.search(message)
+    if found is None:
+        return None
+    try:
+        return Receipt(datetime.fromisoformat(found[1]), StopCause(found[2]), found[3])
+    except ValueError:
+        return None
+
+
+def time_label(stop_time: datetime | None) -> str:
+    """Return the label's value for a host's time, or for none."""
+    return STOP_NEVER if stop_time is None else str(max(1, int(stop_time.timestamp())))
+
+
+def read_time_label(label: str | None) -> datetime | None:
+    """Return the time in the label; None for any other value."""
+    if label is None or not _UNIX_TIME.fullmatch(label):
+        return None
+    return datetime.fromtimestamp(int(label), UTC)

@@ -1,0 +1,9 @@
+"""The guard, which ends a lending on the host itself, and its way there in a bootstrap spec.
+
+The folder ``host`` has the shell files exactly as a host gets them. Begin with ``fivespot-host``.
+"""
+
+from .bootstrap import with_guard
+from .unsupported import why_unsupported
+
+__all__ = ["why_unsupported", "with_guard"]

@@ -1,0 +1,69 @@
+"""Adds the guard's files and its command to a bootstrap spec (contract B19.1). Pure."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Mapping
+from datetime import datetime
+from functools import cache
+from pathlib import Path
+from typing import Any, Final, NamedTuple
+
+from fivespot.contract.guard import time_label
+
+DELIVERY_FOLDER: Final = "/run/fivespot-delivery"
+"""The guard installs itself from here. So a join that it refuses does not overwrite a guard that is at work."""
+
+
+class BootstrapKind(NamedTuple):
+    """What differs between the kinds that can be guarded."""
+
+    distribution: str
+    commands_field: str
+    """The commands that run before the join."""
+
+
+KINDS: Final = {
+    ("bootstrap.cluster.x-k8s.io/v1beta1", "K0sWorkerConfig"): BootstrapKind("k0s", "preStartCommands"),
+    ("bootstrap.cluster.x-k8s.io/v1beta2", "K0sWorkerConfig"): BootstrapKind("k0s", "preK0sCommands"),
+    ("bootstrap.cluster.x-k8s.io/v1beta1", "KubeadmConfig"): BootstrapKind("kubeadm", "preKubeadmCommands"),
+    ("bootstrap.cluster.x-k8s.io/v1beta2", "KubeadmConfig"): BootstrapKind("kubeadm", "preKubeadmCommands"),
+}
+
+
+@cache
+def host_files() -> Mapping[str, str]:
+    """Return the text of the guard's files by their names."""
+    paths = sorted(Path(__file__).with_name("host").glob("[a-z]*"))
+    return {path.name: path.read_text(encoding="ascii") for path in paths}
+
+
+def with_guard(
+    bootstrap: Mapping[str, Any], *, lending: str, window_start: datetime, stop_time: datetime | None
+) -> dict[str, Any]:
+    """Return a copy of a bootstrap object that arms the guard before it joins.
+
+    :param bootstrap: has ``apiVersion``, ``kind`` and ``spec``, and ``why_unsupported`` has no objection to it.
+    :param lending: hexadecimal digits, which the receipt repeats.
+    :param window_start: identifies the window. A host that was taken back refuses to join in it again.
+    :param stop_time: when the guard begins to stop unless it hears of another time.
+    :raises ValueError: ``lending`` is not hexadecimal.
+    """
+    if not re.fullmatch(r"[0-9a-f]{1,64}", lending):
+        raise ValueError(f"a lending is named by 1 to 64 hexadecimal digits, not by {lending!r}")
+    kind = KINDS[bootstrap["apiVersion"], bootstrap["kind"]]
+    # k0smotron gives a new folder the permissions of the first file in it.
+    files = [
+        {"path": f"{DELIVERY_FOLDER}/{name}", "permissions": "0700", "content": content}
+        for name, content in host_files().items()
+    ]
+    # One program does everything, because useSudo may cover only the first of a line. It is given to sh, because /run
+    # is often mounted noexec. cloud-init puts all commands into one script, and would go on after a failure.
+    settings = f"{kind.distribution} {lending} {time_label(window_start)} {time_label(stop_time)}"
+    command = f"sh {DELIVERY_FOLDER}/fivespot-host arm {settings} || exit 1"
+
+    spec = dict(bootstrap.get("spec") or {})
+    spec["files"] = [*(spec.get("files") or ()), *files]
+    # It comes last, so that the spec's own commands can install curl.
+    spec[kind.commands_field] = [*(spec.get(kind.commands_field) or ()), command]
+    return {**bootstrap, "spec": spec}
