@@ -1,4 +1,4 @@
-"""Adds the guard's files and its command to a bootstrap spec (contract B19.1). Pure."""
+"""Adds the guard's files and its commands to a bootstrap spec (contract B19.1). Pure."""
 
 from __future__ import annotations
 
@@ -13,21 +13,24 @@ from fivespot.contract.guard import time_label
 
 DELIVERY_FOLDER: Final = "/run/fivespot-delivery"
 """The guard installs itself from here. So a join that it refuses does not overwrite a guard that is at work."""
+PROGRAM_FOLDER: Final = "/usr/local/lib/fivespot-host"
 
 
 class BootstrapKind(NamedTuple):
     """What differs between the kinds that can be guarded."""
 
     distribution: str
-    commands_field: str
-    """The commands that run before the join."""
+    before_join: str
+    """The field with the commands that run before the join."""
+    after_join: str
 
 
+_GROUP: Final = "bootstrap.cluster.x-k8s.io"
 KINDS: Final = {
-    ("bootstrap.cluster.x-k8s.io/v1beta1", "K0sWorkerConfig"): BootstrapKind("k0s", "preStartCommands"),
-    ("bootstrap.cluster.x-k8s.io/v1beta2", "K0sWorkerConfig"): BootstrapKind("k0s", "preK0sCommands"),
-    ("bootstrap.cluster.x-k8s.io/v1beta1", "KubeadmConfig"): BootstrapKind("kubeadm", "preKubeadmCommands"),
-    ("bootstrap.cluster.x-k8s.io/v1beta2", "KubeadmConfig"): BootstrapKind("kubeadm", "preKubeadmCommands"),
+    (f"{_GROUP}/v1beta1", "K0sWorkerConfig"): BootstrapKind("k0s", "preStartCommands", "postStartCommands"),
+    (f"{_GROUP}/v1beta2", "K0sWorkerConfig"): BootstrapKind("k0s", "preK0sCommands", "postK0sCommands"),
+    (f"{_GROUP}/v1beta1", "KubeadmConfig"): BootstrapKind("kubeadm", "preKubeadmCommands", "postKubeadmCommands"),
+    (f"{_GROUP}/v1beta2", "KubeadmConfig"): BootstrapKind("kubeadm", "preKubeadmCommands", "postKubeadmCommands"),
 }
 
 
@@ -41,7 +44,7 @@ def host_files() -> Mapping[str, str]:
 def with_guard(
     bootstrap: Mapping[str, Any], *, lending: str, window_start: datetime, stop_time: datetime | None
 ) -> dict[str, Any]:
-    """Return a copy of a bootstrap object that arms the guard before it joins.
+    """Return a copy of a bootstrap object that arms the guard before the join, and checks it afterwards.
 
     :param bootstrap: has ``apiVersion``, ``kind`` and ``spec``, and ``why_unsupported`` has no objection to it.
     :param lending: hexadecimal digits, which the receipt repeats.
@@ -60,10 +63,12 @@ def with_guard(
     # One program does everything, because useSudo may cover only the first of a line. It is given to sh, because /run
     # is often mounted noexec. cloud-init puts all commands into one script, and would go on after a failure.
     settings = f"{kind.distribution} {lending} {time_label(window_start)} {time_label(stop_time)}"
-    command = f"sh {DELIVERY_FOLDER}/fivespot-host arm {settings} || exit 1"
+    arm = f"sh {DELIVERY_FOLDER}/fivespot-host arm {settings} || exit 1"
+    verify = f"sh {PROGRAM_FOLDER}/fivespot-host verify {lending} || exit 1"
 
     spec = dict(bootstrap.get("spec") or {})
     spec["files"] = [*(spec.get("files") or ()), *files]
-    # It comes last, so that the spec's own commands can install curl.
-    spec[kind.commands_field] = [*(spec.get(kind.commands_field) or ()), command]
+    # Arming comes last, so that the spec's own commands can install curl.
+    spec[kind.before_join] = [*(spec.get(kind.before_join) or ()), arm]
+    spec[kind.after_join] = [verify, *(spec.get(kind.after_join) or ())]
     return {**bootstrap, "spec": spec}

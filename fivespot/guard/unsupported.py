@@ -11,13 +11,14 @@ import re
 from collections.abc import Iterator, Mapping
 from typing import Any, Final
 
-from .bootstrap import DELIVERY_FOLDER, KINDS, host_files
+from .bootstrap import DELIVERY_FOLDER, KINDS, PROGRAM_FOLDER, host_files
 
 _SPEC: Final = "spec.bootstrapSpec.spec"
 _GUARD_PATHS: Final = (
     DELIVERY_FOLDER,
+    PROGRAM_FOLDER,
     "/var/lib/fivespot-host",
-    "/usr/local/lib/fivespot-host",
+    "/run/fivespot-host",
     "/usr/local/bin/fivespot-host",
     "/etc/systemd/system/fivespot-guard.service",
     "/etc/systemd/system/k0sworker.service.d/fivespot-guard.conf",
@@ -59,7 +60,7 @@ def _objections(bootstrap: Mapping[str, Any]) -> Iterator[str]:
     if not isinstance(spec, Mapping):
         yield f"{_SPEC} must be an object"
         return
-    for field in ("files", kind.commands_field):
+    for field in ("files", kind.before_join, kind.after_join):
         if not isinstance(spec.get(field) or [], list):
             yield f"{_SPEC}.{field} must be a list"
     for index, file in enumerate(_items(spec.get("files"))):

@@ -1,0 +1,167 @@
+# What the bootstrap data runs before and after the join. If either fails, the join fails with the reason.
+
+# Seconds for the guard of an earlier lending to hear that it is over, and for this one to reach the cluster.
+EARLIER_LENDING_WAIT=50
+CONTACT_WAIT=180
+
+refuse() { fail "this server does not join: $*"; }
+
+# arm DISTRIBUTION LENDING WINDOW STOP_AT
+arm() {
+    need_root
+    [ "$HERE" != "$PROGRAM_DIR" ] || fail "only bootstrap data can arm the guard"
+    trap 'rm -rf "$DELIVERY_DIR"' EXIT
+    check_settings "$@" || refuse "the guard's settings are not valid"
+    check_host "$1"
+    stop_at=$4
+    if load_lending; then
+        check_earlier_lending "$2" "$3"
+        # The provider repeats a join that failed. The guard may have heard of another time since.
+        if [ "$lending" = "$2" ] && recall stop-at; then stop_at=$fact; fi
+        clear_earlier_lending
+    fi
+    use_distribution "$1"
+    ! has_join_files ||
+        refuse "no guarded lending left $KUBELET_CONF or $JOIN_FILE; if that kubelet is not needed, run: $1 reset"
+    check_nothing_foreign
+    install_files || refuse "the guard's files cannot be written"
+    begin_lending "$1" "$2" "$3" "$stop_at" || refuse "the guard's state cannot be written"
+    if ! { systemctl daemon-reload && systemctl --quiet enable --now fivespot-guard.service; }; then
+        load_lending && end_lending removed
+        refuse "fivespot-guard.service does not start"
+    fi
+}
+
+check_settings() {
+    case $2 in "" | *[!0-9a-f]*) return 1 ;; esac
+    use_distribution "$1" && is_unix_time "$3" && { [ "$4" = never ] || is_unix_time "$4"; }
+}
+
+check_host() {
+    [ -d "$ROOT/run/systemd/system" ] || refuse "the guard needs systemd"
+    for program in systemctl curl awk base64 cksum date od ps sed sleep stat timeout xargs; do
+        command -v "$program" >/dev/null || refuse "the guard needs $program; install it"
+    done
+    env kill -l >/dev/null || refuse "the guard needs the program kill; install it"
+    find_processes shim >/dev/null || refuse "the guard needs the ps of procps; install it"
+    # An older one ignores ExecCondition, and would start the kubelet at every boot.
+    [ "$(systemctl --version | awk 'NR == 1 { print int($2) }')" -ge 243 ] ||
+        refuse "the guard needs systemd 243 or later"
+    # k0s brings its own containerd. kubeadm takes whichever runtime it finds.
+    [ "$1" = k0s ] || [ -e "$ROOT$SOCKET" ] || refuse "the guard needs containerd at $SOCKET"
+}
+
+# check_earlier_lending NEW_LENDING NEW_WINDOW
+check_earlier_lending() {
+    if recall taken-back && [ "$fact" = "$2" ]; then refuse "its owner has taken it back for this window"; fi
+    if [ "$lending" = "$1" ] && recall ended && [ "$fact" != removed ]; then refuse "this lending is over"; fi
+    # Within one window, this is a second try or a replacement.
+    [ "$window" != "$2" ] || return 0
+    read_uptime
+    give_up_at=$((uptime + EARLIER_LENDING_WAIT))
+    while recall joined && ! recall ended && kubelet_is_ours; do
+        read_clock
+        stops_by "$now" && return
+        [ "$uptime" -lt "$give_up_at" ] || refuse "it is still lent; to end that, run: fivespot-host take-back"
+        sleep 1
+    done
+}
+
+# What a missed clean-up has left would fail the join. A reset can harm the owner's network namespaces, so it is run
+# only on a leftover that is proven to be ours.
+clear_earlier_lending() {
+    mkdir -p "$RUN_DIR"
+    systemctl stop fivespot-guard.service
+    end_lending removed
+    kubelet_is_ours && has_join_files || return 0
+    check_nothing_foreign
+    say "resetting what the last lending has left"
+    case $distribution in
+    k0s) k0s reset ;;
+    kubeadm) kubeadm reset --force --cri-socket "unix://$SOCKET" ;;
+    esac </dev/null
+    # Both also fail over trifles, so the result is what counts.
+    has_join_files || return 0
+    remember left-behind "$(join_fingerprint)"
+    refuse "$distribution reset did not remove what the last lending has left"
+}
+
+# The guard could not tell these from the cluster's, and a reset would destroy them.
+check_nothing_foreign() {
+    none_running shim || refuse "containers that are not of a lending run in the namespace k8s.io of $SOCKET"
+    [ ! -e "$UNIT_DIR/k0scontroller.service" ] || refuse "it is a k0s controller"
+    # A kubelet that is installed but not set up starts every few seconds, and fails at once.
+    for _ in 1 2 3 4 5 6 7 8 9 10; do
+        none_running kubelet other-kubelet && return
+        sleep 1
+    done
+    refuse "a kubelet that is not of a lending is running"
+}
+
+remove_drop_ins() {
+    for folder in "$UNIT_DIR/kubelet.service.d" "$UNIT_DIR/k0sworker.service.d"; do
+        rm -f "$folder/fivespot-guard.conf"
+        rmdir "$folder" 2>/dev/null
+    done
+}
+
+install_files() {
+    remove_drop_ins
+    rm -rf "$PROGRAM_DIR" &&
+        mkdir -p "$PROGRAM_DIR" "${COMMAND_LINK%/*}" "$UNIT_DIR/$UNIT.d" &&
+        install -m 644 "$HERE"/*.sh "$PROGRAM_DIR" &&
+        install -m 755 "$HERE/fivespot-host" "$PROGRAM_DIR" &&
+        install -m 644 "$HERE/fivespot-guard.service" "$UNIT_DIR" &&
+        install -m 644 "$HERE/fivespot-guard.conf" "$UNIT_DIR/$UNIT.d" &&
+        ln -sf "$PROGRAM_DIR/fivespot-host" "$COMMAND_LINK"
+}
+
+# begin_lending DISTRIBUTION LENDING WINDOW STOP_AT
+begin_lending() {
+    read_uptime
+    rm -rf "$STATE_DIR" "$RUN_DIR" &&
+        mkdir -p "$STATE_DIR" "$RUN_DIR" "$KUBELET_DIR" &&
+        remember_until_boot armed-at "$uptime" &&
+        remember_until_boot kubelet-released yes &&
+        remember stop-at "$4" &&
+        write_line "$MARK" "$2" &&
+        remember lending "$1 $2 $3" &&
+        sync "$MARK" "$PROGRAM_DIR"/* "$UNIT_DIR/fivespot-guard.service" "$UNIT_DIR/$UNIT.d/fivespot-guard.conf"
+}
+
+# verify_join LENDING: a server must not count as guarded unless the service runs, has found the kubelet's credentials,
+# and gets answers with them.
+verify_join() {
+    need_root
+    if ! load_lending || [ "$lending" != "$1" ]; then refuse "the guard was not armed"; fi
+    read_uptime
+    give_up_at=$((uptime + CONTACT_WAIT))
+    while ! recall ended && [ "$uptime" -lt "$give_up_at" ]; do
+        recall stale-label && return
+        sleep 1
+        read_uptime
+    done
+    if recall ended; then
+        reason="the lending ended during the join ($fact)"
+    elif ! recall joined; then
+        reason="the guard finds no credentials of the kubelet in $KUBELET_CONF and $CERTIFICATE"
+    else
+        reason="the guard cannot read its Node: $(last_failure)"
+    fi
+    # The kubelet is that of this join, even if the join has only set it up after the lending ended.
+    systemctl stop fivespot-guard.service
+    rm -f "$RUN_DIR/vacated" "$STATE_DIR/vacated" "$RUN_DIR/left-behind" "$STATE_DIR/left-behind"
+    end_lending removed
+    systemctl start fivespot-guard.service
+    refuse "$reason"
+}
+
+last_failure() {
+    if recall last-error; then
+        printf '%s\n' "$fact"
+    elif recall last-answer; then
+        printf '%s\n' "$fact" | awk '{ print "HTTP status", $2 }'
+    else
+        echo "the kubelet's credentials name no server or no node"
+    fi
+}

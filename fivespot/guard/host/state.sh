@@ -1,0 +1,102 @@
+# Where things are, what the guard remembers, and whose the kubelet is.
+#
+# Each fact is a file with one line. It is read as data, and never run.
+#
+#   lending       the distribution, the name of the lending, and its window
+#   stop-at       the last time heard, in Unix seconds, or "never"
+#   joined        the kubelet has got its certificate
+#   node-uid      the Node that belongs to this lending
+#   stale-label   a time that an earlier lending left on the Node, or "none"
+#   wall-offset   see clock.sh
+#   ended         why the lending is over
+#   vacated       when the last process of the cluster was gone
+#   left-behind   a fingerprint of the files of the join at that moment
+#   taken-back    the window in which the owner took the server back
+
+PROGRAM_DIR=$ROOT/usr/local/lib/fivespot-host
+COMMAND_LINK=$ROOT/usr/local/bin/fivespot-host
+DELIVERY_DIR=$ROOT/run/fivespot-delivery
+UNIT_DIR=$ROOT/etc/systemd/system
+STATE_DIR=$ROOT/var/lib/fivespot-host
+# This one is in memory, and empty after a boot.
+RUN_DIR=$ROOT/run/fivespot-host
+
+say() { printf 'fivespot-host: %s\n' "$*" >&2; }
+
+fail() {
+    say "$*"
+    exit 2
+}
+
+need_root() { [ "$(id -u)" = 0 ] || fail "this needs root: use sudo, or set useSudo for a join"; }
+
+# A busy systemd must not hold up the guard.
+ask_systemd() { timeout 3 systemctl "$@"; }
+
+# JOIN_FILE is what a join writes before the kubelet has credentials.
+use_distribution() {
+    case $1 in
+    k0s)
+        UNIT=k0sworker.service
+        SOCKET=/run/k0s/containerd.sock
+        KUBELET_DIR=$ROOT/var/lib/k0s/kubelet
+        KUBELET_CONF=$ROOT/var/lib/k0s/kubelet.conf
+        JOIN_FILE=$UNIT_DIR/$UNIT
+        ;;
+    kubeadm)
+        UNIT=kubelet.service
+        SOCKET=/run/containerd/containerd.sock
+        KUBELET_DIR=$ROOT/var/lib/kubelet
+        KUBELET_CONF=$ROOT/etc/kubernetes/kubelet.conf
+        JOIN_FILE=$ROOT/etc/kubernetes/bootstrap-kubelet.conf
+        ;;
+    *) return 1 ;;
+    esac
+    CERTIFICATE=$KUBELET_DIR/pki/kubelet-client-current.pem
+    MARK=$KUBELET_DIR/fivespot-lending
+}
+
+write_line() { printf '%s\n' "$2" >"$1.$$" && mv -f "$1.$$" "$1"; }
+
+remember_until_boot() { write_line "$RUN_DIR/$1" "$2"; }
+
+# Jobs can fill the disk, so a fact is kept in memory as well. Nothing waits for a slow disk to have it.
+remember() {
+    remember_until_boot "$1" "$2"
+    write_line "$STATE_DIR/$1" "$2" || return 1
+    sync "$STATE_DIR/$1" "$STATE_DIR" >/dev/null 2>&1 &
+}
+
+# Set $fact, or fail if it is not known. Functions that run all night set variables, because $(...) costs a process.
+recall() {
+    fact=
+    { read -r fact <"$RUN_DIR/$1" || read -r fact <"$STATE_DIR/$1"; } 2>/dev/null
+}
+
+# Set $distribution, $lending, $window and the paths from the latest lending, or fail if there was none.
+load_lending() {
+    recall lending || return 1
+    distribution=${fact%% *}
+    window=${fact##* }
+    lending=${fact#* }
+    lending=${lending% *}
+    use_distribution "$distribution"
+}
+
+has_join_files() { [ -e "$KUBELET_CONF" ] || [ -e "$JOIN_FILE" ]; }
+
+join_fingerprint() {
+    {
+        stat -c %Y "$KUBELET_CONF" "$JOIN_FILE"
+        cat "$KUBELET_CONF" "$JOIN_FILE"
+    } 2>/dev/null | cksum
+}
+
+# Whether the kubelet's setup is that of the latest lending, and not the owner's or that of an unguarded join.
+# The mark lies beside the kubelet's credentials: a reset removes it, and a rotation of the certificate does not.
+# The fingerprint notices a kubelet that somebody has set up after the lending without a reset.
+kubelet_is_ours() {
+    { read -r marked <"$MARK"; } 2>/dev/null || return 1
+    [ "$marked" = "$lending" ] || return 1
+    ! recall left-behind || [ "$fact" = "$(join_fingerprint)" ]
+}
