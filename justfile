@@ -109,6 +109,7 @@ _beside-lint +COMMAND:
 lint:
     ruff check .
     ruff format --check .
+    shellcheck --external-sources --check-sourced fivespot/guard/host/fivespot-host
     lint-imports --no-cache
     mypy fivespot tools benchmarks examples hatch_build.py
 

@@ -1,0 +1,275 @@
+"""A server in a temporary folder, on which the real guard runs. Its processes are rows of a table."""
+
+from __future__ import annotations
+
+import itertools
+import re
+import shutil
+from dataclasses import dataclass
+from datetime import UTC, datetime
+from pathlib import Path
+
+import trustme
+
+from fivespot.guard import with_guard
+
+from .node_api import MACHINE_ID, SERVER, NodeApi
+from .stand_ins import Result, Scripts
+
+EVENING = int(datetime(2027, 3, 9, 19, tzinfo=UTC).timestamp())
+HOUR = 3600
+GUARD = "fivespot-guard.service"
+_FIRST_PID = 5_000_000
+"""Above what Linux can give out. Even a signal that got past the stand-in for kill would reach nobody."""
+
+
+@dataclass(frozen=True)
+class Layout:
+    kind: str
+    commands: str
+    unit: str
+    socket: str
+    kubelet_folder: str
+    kubeconfig: str
+
+
+K0S = Layout(
+    kind="K0sWorkerConfig",
+    commands="K0sCommands",
+    unit="k0sworker.service",
+    socket="/run/k0s/containerd.sock",
+    kubelet_folder="var/lib/k0s/kubelet",
+    kubeconfig="var/lib/k0s/kubelet.conf",
+)
+KUBEADM = Layout(
+    kind="KubeadmConfig",
+    commands="KubeadmCommands",
+    unit="kubelet.service",
+    socket="/run/containerd/containerd.sock",
+    kubelet_folder="var/lib/kubelet",
+    kubeconfig="etc/kubernetes/kubelet.conf",
+)
+
+
+@dataclass
+class Process:
+    command: str
+    parent: int = 1
+    user: int = 0
+    survives: tuple[str, ...] = ()
+
+
+class Server:
+    def __init__(self, root: Path, layout: Layout) -> None:
+        self.root = root
+        self.layout = layout
+        self.api = NodeApi(lambda: self.now)
+        self.processes: dict[int, Process] = {}
+        self.enabled: set[str] = set()
+        self.user = 0
+        self.systemd_version = 252
+        self.clock_error = 0
+        self.resets = 0
+        self.kubelet = 0
+        self._booted = EVENING - 500
+        self._pids = itertools.count(_FIRST_PID)
+        self._service = None
+        self._start_asked = False
+        programs = {
+            "sleep": lambda seconds: Result(seconds=int(seconds)),
+            "id": lambda _: Result(str(self.user)),
+            "wall-clock": lambda: Result(str(self.now + self.clock_error)),
+            "curl": self.api.curl,
+            "ps": self._ps,
+            "kill": self._kill,
+            "systemctl": self._systemctl,
+            "k0s": self.reset,
+            "kubeadm": self.reset,
+            "join-cluster": self.join,
+        }
+        self.scripts = Scripts(root, programs, self._write_uptime)
+        self.scripts.add_program("date", f'[ "$1" != +%s ] || exec wall-clock; exec {shutil.which("date")} "$@"')
+        self.scripts.add_program("timeout", '[ "$1" != -s ] || shift 2; shift; exec "$@"')
+        self.scripts.add_program("sync", "")
+        self.write("etc/machine-id", f"{MACHINE_ID}\n")
+        self._fill_run()
+
+    @property
+    def now(self) -> int:
+        return EVENING + self.scripts.elapsed
+
+    @property
+    def guard_runs(self) -> bool:
+        return self._service is not None and self._service.poll() is None
+
+    def write(self, path: str, text: str = "") -> None:
+        file = self.root / path.lstrip("/")
+        file.parent.mkdir(parents=True, exist_ok=True)
+        file.write_text(text)
+
+    def wait(self, seconds: int) -> None:
+        for _ in range(seconds):
+            self.scripts.tick()
+            if self._start_asked:
+                self._start_asked = False
+                self.start_kubelet()
+
+    def wait_until(self, time: int) -> None:
+        self.wait(time - self.now)
+
+    def run(self, script: str) -> Result:
+        """Run a script to its end, with the server's paths moved into the folder."""
+        log = self.root / "output"
+        log.write_text("")
+        began = self.now
+        moved = re.sub(r" (?=/run/|/usr/local/)", ' "$FIVESPOT_HOST_ROOT"', script)
+        process = self.scripts.start(moved, log)
+        self.scripts.settle()
+        while process.poll() is None:
+            assert self.now < began + 600, f"{script} does not end: {log.read_text()}"
+            self.scripts.tick()
+        return Result(log.read_text(), process.returncode, self.now - began)
+
+    def command(self, arguments: str) -> Result:
+        return self.run(f"exec /usr/local/bin/fivespot-host {arguments}")
+
+    def bootstrap(
+        self, stop_at: int | None = None, *, lending: str = "a1", window: int = EVENING, join: str = "join-cluster"
+    ) -> Result:
+        """Do what cloud-init does: write the files, and run all commands as one script that ignores failures."""
+        spec = with_guard(
+            {"apiVersion": "bootstrap.cluster.x-k8s.io/v1beta2", "kind": self.layout.kind},
+            lending=lending,
+            window_start=datetime.fromtimestamp(window, UTC),
+            stop_time=None if stop_at is None else datetime.fromtimestamp(stop_at, UTC),
+        )["spec"]
+        for file in spec["files"]:
+            self.write(file["path"], file["content"])
+        return self.run("\n".join([*spec[f"pre{self.layout.commands}"], join, *spec[f"post{self.layout.commands}"]]))
+
+    def lend(self, stop_at: int | None = None, **settings) -> set[int]:
+        """Join with the guard and start a Pod. Return the cluster's processes."""
+        result = self.bootstrap(stop_at, **settings)
+        assert result.code == 0, result.output
+        assert self.kubelet in self.processes
+        return {self.kubelet, *self.start_container()}
+
+    def join(self) -> Result:
+        if (self.root / self.layout.kubeconfig).exists():
+            return Result("already joined", 1)
+        cluster = f"    certificate-authority-data: Y2E=\n    server: {SERVER}\n"
+        self.write(self.layout.kubeconfig, f"clusters:\n- cluster:\n{cluster}")
+        self.issue_certificate()
+        self.enabled.add(self.layout.unit)
+        self._run_kubelet()
+        if self.api.node is None:
+            self.api.register()
+        return Result()
+
+    def issue_certificate(self) -> None:
+        issued = trustme.CA().issue_cert(
+            common_name=f"system:node:{self.api.node_name}", organization_name="system:nodes"
+        )
+        text = issued.private_key_and_cert_chain_pem.bytes().decode()
+        self.write(f"{self.layout.kubelet_folder}/pki/kubelet-client-current.pem", text)
+
+    def reset(self, *_: str) -> Result:
+        self.resets += 1
+        self.processes.pop(self.kubelet, None)
+        shutil.rmtree(self.root / self.layout.kubelet_folder)
+        (self.root / self.layout.kubeconfig).unlink()
+        return Result()
+
+    def start(self, process: Process) -> int:
+        pid = next(self._pids)
+        self.processes[pid] = process
+        return pid
+
+    def start_container(
+        self, *, namespace: str = "k8s.io", socket: str = "", user: int = 0, nested: bool = False
+    ) -> list[int]:
+        """Return a shim, a job that ignores SIGTERM, and that job's child."""
+        flags = f"-namespace {namespace} -id 7c -address {socket or self.layout.socket}"
+        shim = self.start(Process(f"/usr/bin/containerd-shim-runc-v2 {flags}", user=user))
+        self.write(f"proc/{shim}/status", f"NSpid:\t{shim}\t12\n" if nested else f"NSpid:\t{shim}\n")
+        job = self.start(Process("job", parent=shim, survives=("TERM",)))
+        return [shim, job, self.start(Process("worker", parent=job, user=1000))]
+
+    def start_kubelet(self) -> bool:
+        """Start the unit as systemd would, if its condition allows it."""
+        drop_in = self.root / f"etc/systemd/system/{self.layout.unit}.d/fivespot-guard.conf"
+        if drop_in.exists() and self.run(_setting(drop_in, "ExecCondition")).code:
+            return False
+        self._run_kubelet()
+        return True
+
+    def reboot(self, *, off_for: int = 0) -> None:
+        self.stop_guard()
+        self.processes.clear()
+        shutil.rmtree(self.root / "run")
+        self.scripts.elapsed += off_for
+        self._booted = self.now
+        self._fill_run()
+        if self.layout.unit in self.enabled:
+            self.start_kubelet()
+        if GUARD in self.enabled:
+            self._start_guard()
+            self.scripts.settle()
+
+    def stop_guard(self) -> None:
+        if self._service is not None:
+            self.scripts.stop(self._service)
+
+    def _start_guard(self) -> None:
+        if not self.guard_runs:
+            command = _setting(self.root / "etc/systemd/system" / GUARD, "ExecStart").replace(" /", " ./")
+            self._service = self.scripts.start(f"exec {command}", self.root / "journal")
+
+    def _run_kubelet(self) -> None:
+        if self.kubelet not in self.processes:
+            self.kubelet = self.start(Process(f"/usr/bin/kubelet --kubeconfig=/{self.layout.kubeconfig}"))
+
+    def _fill_run(self) -> None:
+        (self.root / "run/systemd/system").mkdir(parents=True)
+        self.write(KUBEADM.socket)
+        self._write_uptime()
+
+    def _write_uptime(self) -> None:
+        self.write("proc/uptime", f"{self.now - self._booted}.25 1.00\n")
+
+    def _ps(self, *_: str) -> Result:
+        rows = (f"{pid} {each.parent} {each.user} S {each.command}" for pid, each in self.processes.items())
+        return Result("\n".join(rows))
+
+    def _kill(self, _: str, signal: str = "", *pids: str) -> Result:
+        for pid in map(int, pids):
+            if pid in self.processes and signal not in self.processes[pid].survives:
+                ended = self.processes.pop(pid)
+                for orphan in self.processes.values():
+                    if orphan.parent == pid:
+                        orphan.parent = ended.parent
+        return Result()
+
+    def _systemctl(self, *arguments: str) -> Result:
+        if len(arguments) == 1:
+            return Result(f"systemd {self.systemd_version} (imitated)" if "--version" in arguments else "")
+        verb, unit = (word for word in arguments if not word.startswith("-"))
+        if verb == "is-active":
+            active = self.guard_runs if unit == GUARD else unit == self.layout.unit and self.kubelet in self.processes
+            return Result("active") if active else Result("inactive", 3)
+        if verb == "enable":
+            self.enabled.add(unit)
+        if verb == "disable":
+            self.enabled.discard(unit)
+        starts = verb in {"start", "enable"}
+        if unit == GUARD:
+            (self._start_guard if starts else self.stop_guard)()
+        elif starts:
+            self._start_asked = True
+        else:
+            self._kill("-s", "KILL" if verb == "kill" else "TERM", str(self.kubelet))
+        return Result()
+
+
+def _setting(unit: Path, name: str) -> str:
+    return re.search(rf"^{name}=(.*)$", unit.read_text(), re.MULTILINE)[1]

@@ -1,0 +1,137 @@
+"""Runs shell scripts in virtual time, with programs that the test answers for.
+
+The scripts see only the programs in a temporary folder. Harmless tools are the real ones. Everything that touches
+processes, services, the network or time is a stand-in, which hands its arguments to the test and waits for the result.
+"""
+
+from __future__ import annotations
+
+import os
+import select
+import shutil
+import signal
+import subprocess
+from collections.abc import Callable, Iterable
+from pathlib import Path
+from typing import NamedTuple
+
+_TOOLS = "sh awk base64 cat cksum env install ln mkdir mkfifo mv od readlink rm rmdir sed stat xargs"
+_STAND_IN = """
+call=$FIVESPOT_HOST_ROOT/calls/$$
+printf '%s\\0' "${0##*/}" "$@" >"$call.arguments"
+mkfifo "$call.result"
+echo $$ >"$FIVESPOT_HOST_ROOT/calls/queue"
+{ read -r code; while IFS= read -r line; do printf '%s\\n' "$line"; done; } <"$call.result"
+exit "$code"
+"""
+
+
+class Result(NamedTuple):
+    output: str = ""
+    code: int = 0
+    seconds: int = 0
+    """How long the program takes."""
+
+
+class Scripts:
+    """The running scripts of one imitated server. Time passes only while all of them wait for a stand-in."""
+
+    def __init__(self, root: Path, programs: dict[str, Callable[..., Result]], on_second: Callable[[], None]) -> None:
+        self._root = root
+        self._programs = programs
+        self._on_second = on_second
+        self._running: list[subprocess.Popen[bytes]] = []
+        self._waiting: dict[int, tuple[int, Result]] = {}
+        self.elapsed = 0
+        (root / "bin").mkdir()
+        (root / "calls").mkdir()
+        os.mkfifo(root / "calls/queue")
+        self._queue = os.open(root / "calls/queue", os.O_RDWR)
+        for tool in _TOOLS.split():
+            (root / "bin" / tool).symlink_to(shutil.which(tool))
+        for name in programs:
+            self.add_program(name, _STAND_IN)
+
+    def add_program(self, name: str, script: str) -> None:
+        path = self._root / "bin" / name
+        path.write_text(f"#!/bin/sh\n{script}\n")
+        path.chmod(0o755)
+
+    def start(self, script: str, log: Path) -> subprocess.Popen[bytes]:
+        environment = {"FIVESPOT_HOST_ROOT": str(self._root), "PATH": str(self._root / "bin"), "TZ": "UTC"}
+        with log.open("a") as output:
+            process = subprocess.Popen(
+                ["/bin/sh", "-c", script],
+                env=environment,
+                cwd=self._root,
+                stdin=subprocess.DEVNULL,
+                stdout=output,
+                stderr=output,
+                start_new_session=True,
+            )
+        self._running.append(process)
+        return process
+
+    def stop(self, process: subprocess.Popen[bytes]) -> None:
+        if process.poll() is None:
+            for pid in _family([process.pid]):
+                self._waiting.pop(pid, None)
+            os.killpg(process.pid, signal.SIGKILL)
+            process.wait()
+
+    def close(self) -> None:
+        for process in self._running:
+            self.stop(process)
+        os.close(self._queue)
+
+    def tick(self) -> None:
+        """Let one second pass."""
+        self.elapsed += 1
+        self._on_second()
+        # One at a time, so that a test always takes the same course.
+        for pid, (due, result) in list(self._waiting.items()):
+            if due <= self.elapsed and self._waiting.pop(pid, None):
+                self._reply(pid, result)
+                self.settle()
+
+    def settle(self) -> None:
+        """Answer calls until every script has ended or waits for time to pass."""
+        # The states of several processes cannot be read at one instant, hence the second look.
+        while not (self._all_wait() and self._all_wait()):
+            while select.select([self._queue], [], [], 0.004)[0]:
+                for pid in os.read(self._queue, 4096).split():
+                    self._answer(int(pid))
+
+    def _all_wait(self) -> bool:
+        family = _family(process.pid for process in self._running if process.poll() is None)
+        unreaped = any(process.returncode is None and process.pid not in family for process in self._running)
+        return not unreaped and all(pid in self._waiting or waits for pid, waits in family.items())
+
+    def _answer(self, pid: int) -> None:
+        name, *arguments = (self._root / f"calls/{pid}.arguments").read_text().split("\0")[:-1]
+        result = self._programs[name](*arguments)
+        if result.seconds:
+            self._waiting[pid] = (self.elapsed + result.seconds, result)
+        else:
+            self._reply(pid, result)
+
+    def _reply(self, pid: int, result: Result) -> None:
+        pipe = self._root / f"calls/{pid}.result"
+        pipe.write_text(f"{result.code}\n{result.output}\n")
+        pipe.unlink()
+
+
+def _family(pids: Iterable[int]) -> dict[int, bool]:
+    """Return these processes and their living descendants, and for each whether it sleeps while a child lives."""
+    found = {}
+    for pid in pids:
+        try:
+            children = Path(f"/proc/{pid}/task/{pid}/children").read_text()
+            descendants = _family(map(int, children.split()))
+            state = Path(f"/proc/{pid}/stat").read_text().rpartition(") ")[2][0]
+            unchanged = children == Path(f"/proc/{pid}/task/{pid}/children").read_text()
+        except OSError:
+            continue
+        if state != "Z":
+            found.update({pid: state == "S" and unchanged and bool(descendants), **descendants})
+    return found

@@ -1,0 +1,158 @@
+"""A join is guarded or fails with the reason, and an earlier lending does not stand in its way."""
+
+from __future__ import annotations
+
+import shutil
+
+import pytest
+
+from .server import EVENING, HOUR, K0S, KUBEADM, Process, Server
+from .stand_ins import Result
+
+NEXT_NIGHT = {"lending": "b2", "window": EVENING + 24 * HOUR}
+
+OBSTACLES = {
+    "root": lambda server: setattr(server, "user", 1000),
+    "systemd": lambda server: (server.root / "run/systemd/system").rmdir(),
+    "243": lambda server: setattr(server, "systemd_version", 239),
+    "curl": lambda server: (server.root / "bin/curl").unlink(),
+    "containerd.sock": lambda server: shutil.rmtree(server.root / "run/containerd"),
+    "kubelet.conf": lambda server: server.write(KUBEADM.kubeconfig),
+    "kubelet": lambda server: server.start(Process("/opt/kubelet")),
+    "k8s.io": lambda server: server.start_container(),
+    "controller": lambda server: server.write("etc/systemd/system/k0scontroller.service"),
+}
+
+
+def end_a_night_without_clean_up(server: Server) -> None:
+    server.lend(EVENING + 5)
+    server.api.node = None
+    server.wait(16)
+    assert not server.processes
+
+
+@pytest.mark.contract("B19.3")
+@pytest.mark.parametrize("named", OBSTACLES)
+def test_a_server_that_cannot_be_guarded_does_not_join_and_is_left_as_it_was(server: Server, named: str) -> None:
+    OBSTACLES[named](server)
+    processes = set(server.processes)
+    result = server.bootstrap()
+    assert result.code
+    assert named in result.output
+    assert server.processes.keys() == processes
+    assert not server.resets
+    assert not server.enabled
+    assert not (server.root / "usr").exists()
+
+
+@pytest.mark.contract("B19.3")
+def test_a_join_is_undone_if_the_guard_cannot_read_its_node(server: Server) -> None:
+    server.api.fault = server.api.answer(403, {})
+    result = server.bootstrap()
+    assert result.code
+    assert "403" in result.output
+    assert not server.processes
+    assert not server.start_kubelet()
+    server.api.fault = None
+    server.lend()
+
+
+@pytest.mark.contract("B19.3")
+def test_a_join_is_undone_if_the_owner_takes_the_server_back_meanwhile(server: Server) -> None:
+    assert server.bootstrap(join="sh /usr/local/bin/fivespot-host take-back; sleep 3; join-cluster").code
+    assert not server.processes
+    assert not server.start_kubelet()
+    assert server.api.receipt.cause == "take-back"
+
+
+def test_a_join_that_comes_after_its_time_is_undone(server: Server) -> None:
+    server.bootstrap(EVENING - 60)
+    assert not server.processes
+    assert server.bootstrap(EVENING - 60).code
+    assert not server.resets
+
+
+@pytest.mark.contract("B19.8")
+@pytest.mark.parametrize("server", [K0S, KUBEADM], indirect=True, ids=["k0s", "kubeadm"])
+@pytest.mark.parametrize("cleaned_up", [True, False])
+def test_the_next_night_resets_only_after_a_missed_clean_up(server: Server, cleaned_up: bool) -> None:
+    end_a_night_without_clean_up(server)
+    if cleaned_up:
+        server.reset()
+    cluster = server.lend(**NEXT_NIGHT)
+    server.wait(10)
+    assert server.resets == 1
+    assert server.start_kubelet()
+    assert server.processes.keys() == cluster
+
+
+@pytest.mark.contract("B19.8")
+def test_containers_that_the_owner_starts_during_the_day_are_neither_stopped_nor_reset(server: Server) -> None:
+    end_a_night_without_clean_up(server)
+    owners = server.start_container()
+    server.command("take-back")
+    assert server.bootstrap(**NEXT_NIGHT).code
+    assert list(server.processes) == owners
+    assert not server.resets
+
+
+@pytest.mark.contract("B19.8")
+def test_an_unguarded_join_is_left_alone_even_by_a_guard_that_missed_the_reset(server: Server) -> None:
+    server.lend(EVENING + 5)
+    server.stop_guard()
+    server.reset()
+    server.join()
+    server.reboot()
+    cluster = {server.kubelet, *server.start_container()}
+    server.wait(20)
+    assert server.command("take-back").code == 2
+    assert server.processes.keys() == cluster
+    assert server.api.receipt is None
+
+
+@pytest.mark.contract("B19.8")
+def test_a_kubelet_that_the_owner_sets_up_over_a_leftover_is_the_owners(server: Server) -> None:
+    end_a_night_without_clean_up(server)
+    server.write(KUBEADM.kubeconfig, "the owner's cluster")
+    assert server.start_kubelet()
+    assert server.bootstrap(**NEXT_NIGHT).code
+    assert server.kubelet in server.processes
+    assert not server.resets
+
+
+@pytest.mark.contract("B19.8")
+def test_a_join_that_broke_off_lays_no_claim_to_a_later_kubelet(server: Server) -> None:
+    server.bootstrap(EVENING + HOUR, join="exit 1")
+    server.scripts.elapsed += HOUR
+    server.wait(5)
+    server.join()
+    server.wait(20)
+    assert server.kubelet in server.processes
+    assert server.start_kubelet()
+
+
+@pytest.mark.contract("B19.3")
+def test_a_second_lending_does_not_disturb_one_that_is_running(server: Server) -> None:
+    cluster = server.lend(EVENING + HOUR)
+    assert server.bootstrap(**NEXT_NIGHT).code
+    assert server.processes.keys() == cluster
+    assert server.guard_runs
+
+
+@pytest.mark.contract("B19.8")
+@pytest.mark.parametrize("settings", [{"lending": "b2"}, NEXT_NIGHT], ids=["replacement", "next window"])
+def test_a_join_takes_over_from_a_lending_that_has_not_heard_of_its_end_yet(server: Server, settings: dict) -> None:
+    server.lend()
+    server.api.node = None
+    assert server.lend(**settings) == server.processes.keys()
+
+
+@pytest.mark.parametrize("name", ["0", "n" * 36, "a-b." * 12 + "c0"])
+def test_the_name_of_the_node_is_that_in_the_certificate(server: Server, name: str) -> None:
+    server.api.node_name = name
+    assert server.bootstrap().code == 0
+
+
+def test_a_slow_cluster_does_not_fail_the_join(server: Server) -> None:
+    server.api.fault = Result(server.api.answer(404, {"details": {"kind": "nodes"}}).output, seconds=7)
+    assert server.lend() == server.processes.keys()
