@@ -22,6 +22,7 @@ from simulation.answers import Case, cases, play
 from simulation.disaster_day import DisasterDay
 from simulation.handback_day import HandbackDay
 from simulation.life_day import LifeDay
+from simulation.life_host_day import HostDay
 from simulation.mutants import MUTANTS
 from simulation.random_day import RandomDay
 from simulation.runner import TooLongError, cpu_limit, kind_of, run_day, start_worker
@@ -63,7 +64,7 @@ def handback(budget: Budget) -> Result:
 
 
 def life(budget: Budget) -> Result:
-    """Run days in the life of lent servers from the seed on."""
+    """Run days in the life of lent servers from the seed on, each also with servers that fail."""
     return _days("life", budget, _life_day)
 
 
@@ -153,7 +154,7 @@ PROOFS = (
     ),
     Proof(
         "life",
-        "The four guarantees hold through renames, typos, stops, outages, restores and moves.",
+        "The four guarantees hold through renames, typos, stops, outages, restores, moves and servers that fail.",
         life,
         600.0,
     ),
@@ -226,7 +227,10 @@ def _handback_day(seed: int) -> tuple[int, str]:
 
 def _life_day(seed: int) -> tuple[int, str]:
     failure = run_day(seed, _CPU_LIMIT, LifeDay).failure
-    return seed, failure and f"{failure} (`./dev simulate --life --replay {seed}`)"
+    if failure:
+        return seed, f"{failure} (`./dev simulate --life --replay {seed}`)"
+    failure = run_day(seed, _CPU_LIMIT, HostDay).failure
+    return seed, failure and f"{failure} (`./dev simulate --hosts --replay {seed}`)"
 
 
 def _answer(case: Case) -> tuple[Case, str]:

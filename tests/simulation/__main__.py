@@ -14,6 +14,7 @@ from typing import Final
 
 from simulation.handback_day import HandbackDay
 from simulation.life_day import LifeDay
+from simulation.life_host_day import HostDay
 from simulation.runner import Day, DayResult, run_day, start_worker
 
 DESCRIPTION: Final = """\
@@ -27,11 +28,12 @@ A day follows from its seed and can be replayed. About a second of CPU time each
   ./dev simulate --replay 17                      one day, with its events and the managers' logs
   ./dev simulate --handbacks                      days of machines with deadlines instead
   ./dev simulate --life                           days of renames, typos, stops, outages, restores and moves instead
+  ./dev simulate --hosts                          the same on servers that fail, with and without the guard
 
 Progress goes to standard error; each failure is one line on standard output, with the command that replays it.
 Exit code: 0 all days passed, 1 some failed, 2 wrong arguments, 130 interrupted.
 """
-_OPTIONS: Final = {None: "", HandbackDay: " --handbacks", LifeDay: " --life"}
+_OPTIONS: Final = {None: "", HandbackDay: " --handbacks", LifeDay: " --life", HostDay: " --hosts"}
 _PROGRESS: Final = 30.0
 """Seconds between lines of progress without a terminal."""
 
@@ -121,6 +123,9 @@ def _parser() -> argparse.ArgumentParser:
     )
     kinds.add_argument(
         "--life", dest="kind", action="store_const", const=LifeDay, help="days that test the four guarantees"
+    )
+    kinds.add_argument(
+        "--hosts", dest="kind", action="store_const", const=HostDay, help="the same days on servers that fail"
     )
     return parser
 

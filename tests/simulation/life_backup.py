@@ -7,15 +7,14 @@ from contextlib import contextmanager, suppress
 
 from fivespot.controllers.scheduledmachineset import SETS
 from fivespot.runtime import AlreadyExistsError, Key, NotFoundError, merge_patch
-from fivespot.testing.clusterapi import SIMULATED
 from fivespot.testing.clusterapi.core import MACHINES
 
 from .fleet import SCHEDULED_MACHINES
-from .life_objects import KINDS
+from .life_objects import FAMILY, KINDS
 
 __all__ = ["Backup"]
 
-_CHILDREN = (MACHINES, SIMULATED.bootstrap, SIMULATED.machine)
+_CHILDREN = (MACHINES, FAMILY.bootstrap, FAMILY.machine)
 _RESOURCES = {each.kind: each for each in (SETS, SCHEDULED_MACHINES, *_CHILDREN, *KINDS.values())}
 _KEPT = ("name", "namespace", "labels", "annotations", "finalizers")
 

@@ -34,7 +34,7 @@ from harness.providers import provider_crd
 from .fleet import SCHEDULED_MACHINES
 from .life_backup import Backup
 from .life_notes import Notes, Stop
-from .life_objects import KINDS, PLAYED, START, host, instant, manifest, schedules, set_of
+from .life_objects import FAMILY, KINDS, PLAYED, START, host, instant, manifest, schedules, set_of
 from .life_plan import END, draw_bookings, draw_life
 from .life_rules import judge
 from .managers import Managers
@@ -68,7 +68,7 @@ class LifeDay:
         self.log = [str(self.plan), *map(str, self.plan.sides)]
         self.counts, self.violations, self.notes = Counter(), [], Notes(self.log)
         self._cluster = EmbeddedCluster(seed=seed, start=START, stride=36_000)
-        self._system, self._managers = EmbeddedSystem(self._cluster), Managers()
+        self._system, self._managers = EmbeddedSystem(self._cluster, family=FAMILY), Managers()
         self._terms = {terms.side: terms for terms in self.plan.sides}
         self._sets = {side: side for side in self._terms}
         self._hosts = {side: {} for side in self._terms}
@@ -82,10 +82,13 @@ class LifeDay:
         :raises AssertionError: with the seed, the violations and the events.
         """
         run_virtual(self._run())
-        listed = {name: side for side, hosts in self._hosts.items() for name in hosts}
-        self.violations = judge(self.plan, self.notes, listed, self.counts)
+        self.violations = self._judge()
         self.log += [str(dict(self.counts)), *self.violations]
         assert not self.violations, "\n".join([f"seed {self.seed}: {'; '.join(self.violations)}", *self.log])
+
+    def _judge(self):
+        listed = {name: side for side, hosts in self._hosts.items() for name in hosts}
+        return judge(self.plan, self.notes, listed, self.counts)
 
     async def _run(self):
         async with self._cluster as cluster, self._system as system, asyncio.TaskGroup() as self._tasks:

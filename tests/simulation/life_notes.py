@@ -14,7 +14,7 @@ from .spans import Spans
 
 __all__ = ["CHILDREN", "Lending", "Notes", "Seen", "Stop", "one_server"]
 
-CHILDREN = ("machines", "simulatedbootstraps", "simulatedmachines")
+CHILDREN = ("machines", "kubeadmconfigs", "simulatedmachines")
 
 
 def one_server(first, second):

@@ -8,13 +8,15 @@ from fivespot.api import names
 from fivespot.controllers.scheduledmachineset import SETS
 from fivespot.providers.registry import shipped_resource
 from fivespot.runtime import Resource
-from fivespot.testing.clusterapi import SIMULATED
+from fivespot.testing.clusterapi import KindFamily
 
 from .life_plan import MIN_DRAIN, RESERVE
 
-__all__ = ["KINDS", "PLAYED", "START", "host", "instant", "manifest", "schedules", "set_of"]
+__all__ = ["FAMILY", "KINDS", "PLAYED", "START", "host", "instant", "manifest", "schedules", "set_of"]
 
 START = datetime(2026, 3, 10, 6, 0, tzinfo=UTC)
+FAMILY = KindFamily(bootstrap_kind="KubeadmConfig")
+"""Its bootstrap kind is one that can be guarded."""
 PLAYED = Resource(names.PROVIDER_GROUP, "v1alpha1", "playeds", "Played")
 KINDS = {kind: shipped_resource(kind) for kind in ("TimeBasedSpotSchedule", "ManualSchedule", "CompositeSchedule")}
 KINDS[PLAYED.kind] = PLAYED
@@ -45,9 +47,11 @@ def schedules(terms):
 
 
 def set_of(terms, name, hosts):
-    top, bootstrap, machine = schedules(terms)[-1], SIMULATED.bootstrap, SIMULATED.machine
+    top, bootstrap, machine = schedules(terms)[-1], FAMILY.bootstrap, FAMILY.machine
     script = {"createAfterSeconds": terms.boot, "deleteAfterSeconds": terms.teardown}
     handback = {"deadline": f"{terms.deadline}s", "reserve": f"{RESERVE}s", "minDrain": f"{MIN_DRAIN}s"}
+    if terms.guarded:
+        handback["enforceOnHost"] = True
     spec = {
         "clusterName": "prod",
         "schedule": {"apiVersion": top["apiVersion"], "kind": top["kind"], "name": terms.side},

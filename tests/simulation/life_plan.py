@@ -78,6 +78,7 @@ class Terms:
     on_failure: str
     boot: int
     teardown: int
+    guarded: bool = False
 
 
 @dataclass(frozen=True, order=True)

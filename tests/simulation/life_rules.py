@@ -17,7 +17,7 @@ from .life_notes import one_server
 from .life_plan import END, LOOK, MIN_DRAIN, RESERVE
 from .spans import Spans
 
-__all__ = ["judge"]
+__all__ = ["Member", "judge"]
 
 _MINUTE = 60
 _DUE = 30
@@ -47,7 +47,7 @@ def judge(plan, notes, listed, counts):
     found += (f"server/forgotten: {what}" for what in _forgotten(notes, counts))
     for name in notes.seen:
         for terms in plan.sides:
-            member = _Member(name, terms, notes, counts)
+            member = Member(name, terms, notes, counts)
             for guarantee, checks in member.checks().items() if member.exists else ():
                 found += (f"{guarantee}/{check.__name__}: {name} {what}" for check in checks for what in check())
     return found
@@ -76,7 +76,7 @@ def _union(spans):
     return reduce(or_, spans, Spans())
 
 
-class _Member:
+class Member:
     """A name, while it has the terms of one set."""
 
     def __init__(self, name, terms, notes, counts):

@@ -1,0 +1,214 @@
+"""The guarantees, judged by what ran on the servers. Nothing here comes from the controllers."""
+
+from __future__ import annotations
+
+from math import inf
+from typing import NamedTuple
+
+from .histories import PROMPT, ROUNDING
+from .life_notes import one_server
+from .life_plan import MIN_DRAIN
+from .life_rules import Member
+from .spans import Spans
+
+__all__ = ["Claims", "judge_hosts", "still_applies"]
+
+_AHEAD = 30
+"""Seconds before the deadline at which a guard may begin to stop."""
+_STOPPING = 10
+_NOT_READY_AFTER = 40
+_OBJECTS_AS_SERVER = ("deadline/erased", "deadline/untold", "deadline/uncounted", "deadline/cut_off")
+_OBJECTS_AS_SERVER += ("booking/untold", "booking/uncounted", "booking/cut_off")
+"""These take a server for lent until its objects are gone, and the wait for a receipt for a part of the drain."""
+_MANAGER_DECIDES = ("back/lost", "server/not_started", "server/waits_silently", "order/drained")
+_MANAGER_DECIDES += ("deadline/announced", "booking/announced")
+"""These know no lending that a host ends by itself."""
+
+
+class Claims(NamedTuple):
+    """What a ScheduledMachine says about its server.
+
+    :ivar back: its health says that the owner has it.
+    :ivar condition: the status of HostVacated.
+    :ivar on_time: the hand-backs that its record counts so.
+    """
+
+    back: bool
+    condition: str
+    vacated: float | None
+    on_time: int
+
+
+def still_applies(violation, stays):
+    """Whether a finding of ``life_rules.py`` stands. Where a guard changes a rule, those below take its place."""
+    if violation.startswith(_OBJECTS_AS_SERVER):
+        return not any(stay.guarded and stay.lending.name == violation.split()[1] for stay in stays)
+    if violation.startswith(_MANAGER_DECIDES):
+        return not any(stay.cause in ("deadline", "take-back") for stay in stays)
+    return True
+
+
+def judge_hosts(plan, notes, stays, claims, counts):
+    """Return the violations of a day, and add to ``counts`` what was judged."""
+    found = []
+    for stay in stays:
+        name = stay.lending.name
+        terms = next(terms for terms in plan.sides if terms.side == stay.lending.side)
+        rules = _Rules(stay, Member(name, terms, notes, counts), claims[name])
+        counts["missed clean-ups"] += stay.removed > stay.lending.gone
+        counts[f"stops by the guard: {stay.cause or 'none'}"] += stay.guarded
+        found += (f"host/{check.__name__}: {stay.lending} {what}" for check in rules.checks() for what in check())
+    return found
+
+
+class _Rules:
+    def __init__(self, stay, member, claims):
+        self.stay = stay
+        self.member = member
+        self.claims = claims
+        self.lending = lending = stay.lending
+        self.counts = member.counts
+        self.lent = Spans([(lending.created, lending.gone)])
+        self.told = (member.free - stay.silent & Spans([(stay.joined, lending.released)])).lasted(PROMPT)
+        """The time in which the host knows what the manager wants."""
+        later = [each.created for each in member.notes.lendings if each.name == lending.name]
+        self.latest = Spans([(lending.created, min((at for at in later if at > lending.created), default=inf))])
+        """The time in which this is the latest lending of its name."""
+        # B18.2: what a ScheduledMachine knows of a Machine that is gone does not outlast it.
+        self.remembered = Spans(span for span in member.notes.when(lending.name) if span[0] < lending.gone)
+
+    def checks(self):
+        always = self.said_back, self.said_vacated, self.counted, self.false_alarm
+        guarded = self.free_on_time, self.stopped_early, self.untold, self.receipt_shown, self.taken_back
+        return always + guarded if self.stay.guarded else always
+
+    def said(self, test):
+        return Spans((begin, end) for begin, end, claims in self.claims.spans() if claims and test(claims))
+
+    def deadlines(self):
+        """Yield each deadline of this lending, the time for which it binds, and the controls that move it."""
+        member = self.member
+        for lending, close, binding in member.promises():
+            if lending is self.lending:
+                yield close + member.terms.deadline, binding, member.frozen | member.held
+        for stop in member.bookings.before(self.lending, inf):
+            yield stop.begin, Spans([(stop.booked, stop.end)]), member.frozen
+
+    # The owner has the server on time, and the cluster has it until then.
+
+    def free_on_time(self):
+        """A host that has heard of a deadline keeps it, whatever fails afterwards."""
+        for deadline, binding, freezes in self.deadlines():
+            thawed = max((end for _, end in freezes & Spans([(0, deadline)])), default=0)
+            heard = (self.told & (binding - freezes).lasted(PROMPT)).first(thawed)
+            if thawed < self.lending.created and self.lending.created + ROUNDING in binding:
+                heard = self.stay.joined
+            if heard >= deadline or deadline not in binding:
+                continue
+            # A drain that begins late still gets minDrain.
+            drain_start = self.lending.deleted if self.lending.deleted < deadline else 0
+            due = max(deadline, max(heard, drain_start) + MIN_DRAIN + _STOPPING + ROUNDING)
+            if freezes & Spans([(deadline, due)]) or due not in binding:
+                continue
+            self.counts["deadlines of guarded hosts"] += 1
+            if overdue := self.stay.running & Spans([(due, inf)]):
+                yield f"ran after its deadline {deadline} from {overdue}"
+
+    def stopped_early(self):
+        """A guard stops only after the drain, or for a deadline that still stood when it last heard anything."""
+        member = self.member
+        lending = self.lending
+        began = self.stay.freed - _STOPPING + ROUNDING
+        if self.stay.cause not in ("drained", "deadline") or member.own["kill"] & self.lent:
+            return
+        heard_of_drain = lending.deleted < began - PROMPT and lending.deleted + ROUNDING in self.told
+        if lending.job and heard_of_drain and began < lending.deleted + MIN_DRAIN:
+            yield f"had its drain cut by the guard at {began:.1f}"
+        if self.stay.cause == "drained":
+            if began < lending.deleted:
+                yield f"was stopped at {began:.1f}, before its drain"
+            return
+        last_heard = max((end for _, end in self.told & Spans([(0, began)])), default=0) - PROMPT
+        reasons = [stop.begin for stop in member.bookings.before(lending, inf) if stop.end >= last_heard]
+        held_since = not Spans([(last_heard - PROMPT, began)]) - member.held
+        if not held_since or lending.deleted < began:
+            reasons += [close + member.terms.deadline for _, close in member.terms.windows if close > lending.created]
+        if began < min(reasons, default=inf) - _AHEAD:
+            yield f"was stopped at {began:.1f}, before its time"
+
+    def untold(self):
+        """A server that runs past a deadline is reported as late or as not confirmed."""
+        late = self.member.when(lambda seen: seen.late and seen.late[0] == "True")
+        reported = late | self.said(lambda claims: claims.condition == "Unknown")
+        for deadline, binding, _ in self.deadlines():
+            overdue = self.stay.running & binding & Spans([(deadline, inf)]) & self.member.attended & self.remembered
+            if silent := overdue.lasted(60) - reported:
+                yield f"ran after {deadline} without a word from {silent}"
+
+    def taken_back(self):
+        """The manager removes the Machine, and leaves the server alone for the rest of the window."""
+        if self.stay.cause != "take-back":
+            return
+        member = self.member
+        known = (self.told & Spans([(self.stay.freed, inf)])).lasted(PROMPT)
+        if overdue := (known & Spans([(0, self.lending.deleted)]) - member.held).lasted(PROMPT):
+            yield f"kept its Machine after a take-back from {overdue}"
+        shown = (self.said(lambda claims: claims.vacated == self.stay.freed) & self.latest).first(0)
+        rest = Spans([(shown, member.closed.first(self.stay.freed))]) & self.remembered & member.exists
+        for other in member.notes.lendings:
+            if one_server(other.server, self.lending.server) and other.created in rest:
+                yield f"was taken back, and lent again as {other}"
+
+    # Nothing says more than is known.
+
+    def in_doubt(self):
+        """Whether the manager had to notice that the clean-up may have missed this server."""
+        stay = self.stay
+        if stay.guarded:
+            seen_lent = (self.member.attended & Spans([(stay.joined, self.lending.gone)])).lasted(PROMPT)
+            return bool(seen_lent) and not Spans([(stay.freed, self.lending.gone + ROUNDING)]) - stay.silent
+        not_ready = (stay.silent.lasted(_NOT_READY_AFTER) & self.member.attended).lasted(PROMPT)
+        return self.lending.released in not_ready
+
+    def said_back(self):
+        """Without the guard, only the failed clean-up of a Ready node goes unnoticed."""
+        stay = self.stay
+        unknown = stay.running & self.lent
+        if self.in_doubt():
+            self.counts["hand-backs in doubt"] += 1
+            unknown |= Spans([(self.lending.gone, stay.removed)])
+        said = self.said(lambda claims: claims.back) & self.remembered & self.member.watched
+        if wrong := (said & unknown).lasted(ROUNDING):
+            yield f"was said to be back from {wrong}"
+
+    def said_vacated(self):
+        """HostVacated is true only with this lending's receipt, and has its time."""
+        said = self.said(lambda claims: claims.condition == "True") & self.latest & self.member.watched
+        heard = (~self.stay.silent).first(self.stay.freed)
+        true = self.said(lambda claims: (claims.vacated or 0) >= self.stay.freed) & Spans([(heard, inf)])
+        if wrong := (said - true).lasted(ROUNDING):
+            yield f"was said to be vacated from {wrong}"
+
+    def counted(self):
+        """The record does not count a hand-back as on time that is in doubt."""
+        period = Spans([(self.lending.deleted - ROUNDING, self.lending.gone + PROMPT)]) & self.remembered
+        during = [claims for begin, end, claims in self.claims.spans() if claims and period & Spans([(begin, end)])]
+        if during and self.in_doubt() and during[-1].on_time > during[0].on_time:
+            yield "was counted as back on time"
+
+    def receipt_shown(self):
+        """A receipt that can reach the manager is in status."""
+        reaches = (self.told & Spans([(self.stay.freed, inf)])).lasted(PROMPT)
+        if missing := reaches - self.said(lambda claims: claims.vacated is not None):
+            yield f"did not show its receipt from {missing}"
+
+    def false_alarm(self):
+        """An ordinary night raises nothing."""
+        member = self.member
+        disturbed = self.stay.silent | ~member.free | member.own["kill"]
+        unconfirmed = self.said(lambda claims: claims.condition == "Unknown")
+        if disturbed & self.lent or self.lending.deleted in unconfirmed:
+            return
+        self.counts["ordinary nights"] += 1
+        if self.lending.gone + PROMPT in unconfirmed & self.latest:
+            yield "was not confirmed after an ordinary night"
