@@ -73,7 +73,7 @@ clear_earlier_lending() {
     mkdir -p "$RUN_DIR"
     systemctl stop fivespot-guard.service
     end_lending removed
-    kubelet_is_ours && has_join_files || return 0
+    kubelet_is_ours || return 0
     check_nothing_foreign
     say "resetting what the last lending has left"
     case $distribution in
@@ -82,7 +82,6 @@ clear_earlier_lending() {
     esac </dev/null
     # Both also fail over trifles, so the result is what counts.
     has_join_files || return 0
-    remember left-behind "$(join_fingerprint)"
     refuse "$distribution reset did not remove what the last lending has left"
 }
 

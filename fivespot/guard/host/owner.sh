@@ -51,7 +51,7 @@ uninstall() {
     need_root
     if load_lending; then
         recall vacated || fail "this server is lent; first run: fivespot-host take-back"
-        if kubelet_is_ours && has_join_files; then
+        if kubelet_is_ours; then
             # The clean-up has not come. Without the guard, this kubelet would join again at the next boot.
             systemctl --quiet disable --now "$UNIT" || fail "$UNIT cannot be disabled"
             say "disabled $UNIT, which the last lending has left; before the next join, run: $distribution reset"

@@ -97,6 +97,6 @@ end_lending() {
         stop_cluster "$grace"
     fi
     read_clock
-    recall left-behind || remember left-behind "$(join_fingerprint)"
+    recall left-behind || remember left-behind "$(join_fingerprints)"
     recall vacated || remember vacated "$now"
 }

@@ -10,7 +10,7 @@
 #   wall-offset   see clock.sh
 #   ended         why the lending is over
 #   vacated       when the last process of the cluster was gone
-#   left-behind   a fingerprint of the files of the join at that moment
+#   left-behind   fingerprints of the files of the join at that moment
 #   taken-back    the window in which the owner took the server back
 
 PROGRAM_DIR=$ROOT/usr/local/lib/fivespot-host
@@ -85,18 +85,26 @@ load_lending() {
 
 has_join_files() { [ -e "$KUBELET_CONF" ] || [ -e "$JOIN_FILE" ]; }
 
-join_fingerprint() {
-    {
-        stat -c %Y "$KUBELET_CONF" "$JOIN_FILE"
-        cat "$KUBELET_CONF" "$JOIN_FILE"
-    } 2>/dev/null | cksum
+# Print one word for each of them that exists.
+join_fingerprints() {
+    for file in "$KUBELET_CONF" "$JOIN_FILE"; do
+        [ ! -e "$file" ] || { stat -c %Y "$file" && cat "$file"; } | cksum | awk '{ printf "%s-%s ", $1, $2 }'
+    done
 }
 
 # Whether the kubelet's setup is that of the latest lending, and not the owner's or that of an unguarded join.
 # The mark lies beside the kubelet's credentials: a reset removes it, and a rotation of the certificate does not.
-# The fingerprint notices a kubelet that somebody has set up after the lending without a reset.
+# The fingerprints notice a kubelet that somebody has set up after the lending without a reset.
 kubelet_is_ours() {
     { read -r marked <"$MARK"; } 2>/dev/null || return 1
     [ "$marked" = "$lending" ] || return 1
-    ! recall left-behind || [ "$fact" = "$(join_fingerprint)" ]
+    recall left-behind || return 0
+    for fingerprint in $(join_fingerprints); do
+        case " $fact " in
+        *" $fingerprint "*) ;;
+        *) return 1 ;;
+        esac
+    done
+    # A reset that broke off may have removed one of the two.
+    has_join_files
 }

@@ -156,3 +156,12 @@ def test_the_name_of_the_node_is_that_in_the_certificate(server: Server, name: s
 def test_a_slow_cluster_does_not_fail_the_join(server: Server) -> None:
     server.api.fault = Result(server.api.answer(404, {"details": {"kind": "nodes"}}).output, seconds=7)
     assert server.lend() == server.processes.keys()
+
+
+@pytest.mark.parametrize("server", [K0S], indirect=True)
+def test_a_clean_up_that_broke_off_does_not_cost_the_next_night(server: Server) -> None:
+    unit = f"etc/systemd/system/{K0S.unit}"
+    server.bootstrap(join=f"echo installed >{unit}; join-cluster")
+    server.command("take-back")
+    (server.root / unit).unlink()
+    assert server.lend(**NEXT_NIGHT) == server.processes.keys()
