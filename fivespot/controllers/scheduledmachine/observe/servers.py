@@ -85,7 +85,6 @@ class ServerUsers:
         self._claims: dict[Key, Server] = {}
         scheduled_machines.add_index(_INDEX, _by_spec)
         scheduled_machines.subscribe(self._scheduled_machine_changed)
-        scheduled_machines.subscribe(self._host_changed)
 
     def index(self, objects: Informer) -> None:
         """Follow the Machines, or the objects of one more kind."""
@@ -133,13 +132,10 @@ class ServerUsers:
             came_or_began_to_go = change.old is None or change.old.head.deleting != head.deleting
             self._enqueue_others(change.key, _occupied(head, None) if came_or_began_to_go else ())
 
-    def _host_changed(self, change: Change) -> None:
-        old = change.old
-        if old is not None and (_KEPT_BY_OWNER in old.raw) != (_KEPT_BY_OWNER in change.object.raw):
-            self._enqueue_others(change.key, filter(None, (server_named(old), _stopped_on(old))))
-
     def _scheduled_machine_changed(self, change: Change) -> None:
         old, key = change.old, change.key
+        if old is not None and (_KEPT_BY_OWNER in old.raw) != (_KEPT_BY_OWNER in change.object.raw):
+            self._enqueue_others(change.key, filter(None, (server_named(old), _stopped_on(old))))
         if change.initial or (change.same_generation and old and old.head.annotations == change.head.annotations):
             return
         servers = [read(obj) for obj in (old, change.object) if obj is not None for read in (server_named, _stopped_on)]

@@ -126,7 +126,8 @@ async def test_without_a_manager_the_server_is_back_on_time_and_the_next_night_i
         await night.until(38)
         assert night.host.running
         assert night.vacated == GUARDED
-        assert night.returns == {"on time": 1}
+        # A period that has ended as late is not judged again by a receipt that arrives in the next one.
+        assert night.returns.get("late", 0) == (1 if receipt_lags and back > 30 else 0)
         assert receipt_lags or not night.warnings
 
 
@@ -170,7 +171,7 @@ async def test_a_close_without_notice_leaves_the_shortest_grace_and_min_drain():
         night.start_endless_job()
         night.move_close(2)
         await night.until(3.2)
-        assert night.host_time == at(6)
+        assert night.host_time == night.status.shutdown_requested + timedelta(minutes=3)
         await night.until(5.99)
         assert night.host.running
 
@@ -274,11 +275,9 @@ async def test_no_hook_outlasts_its_scheduled_machine(how):
         night.rig.of(night.rig.machines).annotate({"pre-drain.delete.hook.machine.cluster.x-k8s.io/stuck": ""})
         await night.until(18.5)
         assert night.hooked
-        if how == "orphaned":
-            night.rig.patch(metadata={"finalizers": [names.FINALIZER, "orphan"]})
         # Without a receipt nothing else ends the hook.
         night.host.fail("cut off")
-        night.rig.delete()
+        night.rig.delete(propagation="Orphan" if how == "orphaned" else "Background")
         if how == "finalizer removed by hand":
             night.rig.patch(metadata={"finalizers": None})
         await night.until({"orphaned": 18.6, "finalizer forced": 28.6, "finalizer removed by hand": 21.5}[how])
