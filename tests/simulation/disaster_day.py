@@ -12,7 +12,7 @@ from fivespot.runtime.clock import LoopClock
 from .answers import FALSE_NOT_FOUND
 from .hostile_day import HostileDay
 from .invariants import Invariant
-from .random_day import LEASES, Step
+from .random_day import LEASES, MACHINES, Step
 
 __all__ = ["Backup", "DisasterDay"]
 
@@ -107,6 +107,13 @@ class DisasterDay(HostileDay):
 
     async def _delete_lease(self, _: str) -> None:
         await self._delete(LEASES, names.LEADER_LEASE)
+
+    async def _needs_remediation(self, name: str) -> bool:
+        """After a restore, a provider may delete a Node for a teardown that is undone. B12.3 only reports it."""
+        machine = await self._find(MACHINES, name)
+        status = machine.decode().get("status", {}) if machine else {}
+        node_deleted = any(each["reason"] == "NodeDeleted" for each in status.get("conditions", ()))
+        return node_deleted or await super()._needs_remediation(name)
 
     async def _end_faults(self) -> None:
         self._clock.offset = 0.0

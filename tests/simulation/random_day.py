@@ -379,11 +379,14 @@ class RandomDay:
             await self._patch(SCHEDULED_MACHINES, name, {"metadata": {"annotations": {names.ANNOTATION_PAUSED: None}}})
         await asyncio.sleep(_LOOK)
         for name in self._names:
-            # Cluster API does not replace a lost infrastructure object; a user or a health check deletes the Machine.
-            if await self._find(self.system.family.machine, name) is None:
+            if await self._needs_remediation(name):
                 await self._delete(MACHINES, name)
         # Until the last change of a schedule.
         await self.system.sleep_until(_END)
+
+    async def _needs_remediation(self, name: str) -> bool:
+        """Cluster API does not replace a lost infrastructure object; a user or a health check deletes the Machine."""
+        return await self._find(self.system.family.machine, name) is None
 
     async def _settle(self) -> None:
         deadline = self.cluster.elapsed + _PATIENCE

@@ -46,3 +46,8 @@ def test_a_wanted_machine_that_has_stalled_may_be_deleted_after_an_edit() -> Non
 @pytest.mark.costly
 def test_a_machine_becomes_ready_after_a_restore_to_before_its_objects_were_adopted() -> None:
     kind_of(610185)(610185).play()
+
+
+@pytest.mark.costly
+def test_a_machine_whose_node_a_restore_has_cost_settles_once_it_is_remediated() -> None:
+    kind_of(710095)(710095).play()
