@@ -8,6 +8,7 @@ unknown fields. That is why the detail is apart from the history, and why its ma
 
 from __future__ import annotations
 
+from bisect import insort
 from contextlib import suppress
 from datetime import UTC, datetime, timedelta
 from typing import Annotated, Final, TypeVar
@@ -102,18 +103,22 @@ class Detail(msgspec.Struct, omit_defaults=True, rename="camel"):
             self._store_month_marks(month, numbers | {mark.letter: second_longest})
 
     def _keep(self, lent: Lent, now: datetime) -> None:
-        others = [each for each in self.kept() if each.key != lent.key]
-        kept = sorted([*others, lent], key=lambda each: each.wanted)
-        lines = [_period_line(each) for each in kept]
-        marks = [_marks_line(each) for each in kept]
-        while kept:
-            fits = sum(map(len, lines)) <= _PERIODS_BYTES and sum(map(len, marks)) <= _MARKS_BYTES
-            if fits and now - kept[0].end <= _KEPT:
-                break
-            self.since = max(self.since, kept[0].end)
-            del kept[0], lines[0], marks[0]
-        self.periods = "".join(lines)
-        self.period_marks = "".join(marks)
+        """Store a period, in place of an earlier version of it, and drop the oldest ones if there is no room."""
+        key = _stored_key(lent)
+        self.periods = _with_period(self.periods, key, _period_line(lent))
+        self.period_marks = _with_period(self.period_marks, key, _marks_line(lent))
+        for line in self.periods.splitlines():
+            words = line.split()
+            fits = len(self.periods) <= _PERIODS_BYTES and len(self.period_marks) <= _MARKS_BYTES
+            with suppress(ValueError, OverflowError):
+                end = _read_period(words, "").end
+                if fits and now - end <= _KEPT:
+                    return
+                self.since = max(self.since, end)
+            oldest = " ".join(words[:2])
+            self.periods = _with_period(self.periods, oldest, "")
+            self.period_marks = _with_period(self.period_marks, oldest, "")
+        self.period_marks = ""
 
     def _count_marks(self, lent: Lent, amount: int) -> None:
         for mark, instant in lent.marks().items():
@@ -172,6 +177,14 @@ def read_offset(word: str, wanted: datetime) -> datetime | None:
 
 def _stored_key(lent: Lent) -> str:
     return f"{int(lent.wanted.timestamp())} {offset(lent.ready, lent.wanted)}"
+
+
+def _with_period(lines: str, key: str, line: str) -> str:
+    """Return lines by period, oldest first, with a new line for one period. An empty line removes the period."""
+    kept = [each for each in lines.splitlines(keepends=True) if not each.startswith(f"{key} ")]
+    if line:
+        insort(kept, line, key=lambda each: int(each.partition(" ")[0]))
+    return "".join(kept)
 
 
 def _period_line(lent: Lent) -> str:

@@ -9,6 +9,7 @@ from __future__ import annotations
 import hashlib
 import re
 from datetime import datetime, timedelta
+from functools import lru_cache
 from typing import Final
 
 from fivespot.api import ConditionType, Phase, Reason
@@ -49,8 +50,11 @@ def foreign_objects(snapshot: Snapshot) -> str:
     """Return the message for objects that occupy the names of the children; "" if there are none."""
     if snapshot.world.machine is not None and snapshot.machine is None and snapshot.releasing_machine is None:
         return name_taken(f"Machine {snapshot.head.namespace}/{snapshot.head.name}")
+    not_ours = [child for child in snapshot.world.children if not child.ours]
+    if not not_ours:
+        return ""
     kinds = {template.group_kind for template in snapshot.spec.templates}
-    foreign = [str(child) for child in snapshot.world.children if not child.ours and child.group_kind in kinds]
+    foreign = [str(child) for child in not_ours if child.group_kind in kinds]
     return name_taken(", ".join(foreign)) if foreign else ""
 
 
@@ -58,7 +62,7 @@ def version_problem(snapshot: Snapshot) -> str:
     """B2.4: return why a Machine would be refused, or never start, for its Kubernetes version; "" otherwise."""
     if snapshot.spec.version and not _SEMANTIC_VERSION.fullmatch(snapshot.spec.version):
         return "spec.machineTemplate.version must be a whole version with three numbers, such as v1.34.4"
-    if snapshot.spec.needs_version and not snapshot.kubernetes_version:
+    if not snapshot.kubernetes_version and snapshot.spec.needs_version:
         kind = next(t.group_kind.kind for t in snapshot.spec.templates if t.group_kind.kind in NEED_VERSION)
         return (
             f"{kind} needs the Machine's Kubernetes version, and Cluster {snapshot.spec.cluster} states none: set "
@@ -93,6 +97,12 @@ def launch_inputs(snapshot: Snapshot) -> str:
         snapshot.world.capi.version,
         *snapshot.world.templates.definitions,
     )
+    return _hash(parts)
+
+
+@lru_cache(maxsize=64)
+def _hash(parts: tuple[str, ...]) -> str:
+    """Each run asks for the same hash several times."""
     return hashlib.blake2s(" ".join(parts).encode(), digest_size=8).hexdigest()
 
 
