@@ -283,6 +283,17 @@ async def test_ranges_move_the_annotations_and_clamp_and_leave_the_rest_to_the_a
         assert await sizes() == ("0", 1, "1")
 
 
+async def test_the_range_moves_before_the_replicas_so_that_the_autoscaler_cannot_undo_them():
+    async with running(scaling(capacity=RANGES)) as rig:
+        rig.cluster.faults.add(Rule(Latency(10), verb="patch", resource="machinepools/scale"))
+        rig.active(False)
+        await asyncio.sleep(5)
+        assert rig.of(POOLS).get()["metadata"]["annotations"][MAX_SIZE] == "1"
+        assert replicas_of(rig) == 2
+        await asyncio.sleep(10)
+        assert replicas_of(rig) == 1
+
+
 LAST_APPLIED = "kubectl.kubernetes.io/last-applied-configuration"
 
 

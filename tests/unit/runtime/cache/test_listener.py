@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-from unittest.mock import ANY, Mock
-
 import pytest
 
 from fivespot.runtime.cache.listener import Listener
@@ -13,20 +11,23 @@ from unit.runtime.reconcile.fakes import make_object
 CHANGE = Change(ChangeType.ADDED, make_object("a"))
 
 
-@pytest.mark.parametrize(("closed", "calls"), [(False, 1), (True, 0)])
-def test_the_sync_is_announced_once_and_nothing_after_the_close(closed: bool, calls: int) -> None:
-    handler, on_synced, report = Mock(), Mock(), Mock()
-    listener = Listener(handler, on_synced, report)
+@pytest.mark.parametrize(("closed", "expected"), [(False, [CHANGE, "synced"]), (True, [])])
+def test_the_sync_is_announced_once_and_nothing_after_the_close(closed, expected):
+    heard = []
+    listener = Listener(heard.append, lambda: heard.append("synced"), lambda *report: heard.append(report))
     listener.closed = closed
     listener.deliver(CHANGE)
     listener.deliver_synced()
     listener.deliver_synced()
-    assert (handler.call_count, on_synced.call_count, report.call_count) == (calls, calls, 0)
+    assert heard == expected
 
 
-def test_errors_of_both_callbacks_are_reported_and_not_raised() -> None:
-    error, report = KeyError(), Mock()
-    listener = Listener(Mock(side_effect=error), Mock(side_effect=error), report)
+def test_errors_of_both_callbacks_are_reported_and_not_raised():
+    def fail(*_):
+        raise KeyError
+
+    reported = []
+    listener = Listener(fail, fail, lambda _, error, key: reported.append((type(error), key)))
     listener.deliver(CHANGE)
     listener.deliver_synced()
-    assert [call.args for call in report.call_args_list] == [(ANY, error, CHANGE.key), (ANY, error, None)]
+    assert reported == [(KeyError, CHANGE.key), (KeyError, None)]

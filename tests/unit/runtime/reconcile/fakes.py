@@ -105,6 +105,12 @@ class FakeInformer:
         for listener in list(self.listeners):
             listener(self.status)
 
+    def fail(self, error: Exception, *, since: float) -> None:
+        self.last_error = error
+        self.error_since = since
+        for listener in list(self.listeners):
+            listener(self.status)
+
     def put(self, obj: Object) -> None:
         old = self.objects.get(obj.key)
         self.objects[obj.key] = obj

@@ -5,7 +5,6 @@ from __future__ import annotations
 import asyncio
 import random
 from typing import Any, Self
-from unittest.mock import Mock
 
 import pytest
 
@@ -256,12 +255,14 @@ async def test_an_informer_that_is_released_under_its_controller_is_named_and_en
 
 
 def test_a_source_has_delivered_only_while_it_is_attached_and_synced() -> None:
-    informer, deliver, on_close = FakeInformer(make_object("a"), synced=False), Mock(), Mock()
-    source = InformerSource(informer, deliver, Mock(), on_close, gate=True)
-    seen = [(source.delivered, deliver.call_count)]
+    informer = FakeInformer(make_object("a"), synced=False)
+    changes = []
+    closed = []
+    source = InformerSource(informer, changes.append, lambda *_: None, closed.append, gate=True)
+    seen = [(source.delivered, len(changes))]
     for step in (source.attach, informer.sync, source.attach, source.detach, source.attach, source.close):
         step()
-        seen.append((source.delivered, deliver.call_count))
+        seen.append((source.delivered, len(changes)))
     assert seen == [(False, 0), (False, 1), (True, 1), (True, 1), (False, 1), (True, 2), (False, 2)]
     assert (informer.subscribers, informer.listeners, informer.released) == ([], [], False)
-    on_close.assert_called_once_with(source)
+    assert closed == [source]

@@ -4,12 +4,12 @@ from __future__ import annotations
 
 import asyncio
 from types import SimpleNamespace
-from unittest.mock import Mock
 
 import pytest
 
 from fivespot.runtime.errors import ForbiddenError, NotServedError
 from fivespot.runtime.reconcile.unwatched import wait_for_unwatched
+from unit.runtime.reconcile.fakes import FakeInformer
 
 pytestmark = pytest.mark.virtual_time
 
@@ -17,9 +17,11 @@ FORBIDDEN = ForbiddenError(403, "Forbidden", "", request="list pods")
 
 
 def informer(error=None, *, synced=False, released=False):
-    since = error and asyncio.get_running_loop().time()
-    status = SimpleNamespace(resource="pods", last_error=error, error_since=since)
-    return SimpleNamespace(synced=synced, released=released, status=status, on_status=Mock())
+    made = FakeInformer(synced=synced)
+    made.released = released
+    if error is not None:
+        made.fail(error, since=asyncio.get_running_loop().time())
+    return made
 
 
 async def waited(*informers):
@@ -34,7 +36,6 @@ async def test_synced_released_and_refused_informers_cause_no_wait():
     wrapped, released = RuntimeError(), informer(released=True)
     wrapped.__cause__ = NotServedError(404, "", "", request="list pods")
     assert await waited(informer(synced=True), released, informer(FORBIDDEN), informer(wrapped)) == 0
-    released.on_status.assert_not_called()
 
 
 async def test_another_failure_is_given_half_a_minute():
@@ -45,9 +46,9 @@ async def test_another_failure_is_given_half_a_minute():
 async def test_a_slow_list_is_awaited_until_the_moment_that_it_ends():
     slow = informer()
     waiting = asyncio.create_task(waited(slow))
-    for synced in (False, True):
-        await asyncio.sleep(20.25)
-        slow.synced = synced
-        slow.on_status.call_args.args[0](slow.status)
+    await asyncio.sleep(20.25)
+    slow.fail(OSError(), since=asyncio.get_running_loop().time())
+    await asyncio.sleep(20.25)
+    slow.sync()
     assert await waiting == pytest.approx(40.5)
-    slow.on_status.return_value.close.assert_called_once()
+    assert not slow.listeners
