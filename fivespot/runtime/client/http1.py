@@ -365,7 +365,9 @@ class Http1Connection(asyncio.BufferedProtocol):
                 self._feed(data)
         except ssl.SSLError as error:
             cut = isinstance(error, ssl.SSLEOFError)
-            self._fail_exchange("the server closed the connection" if cut else error.reason or str(error))
+            # A Python that is older than its OpenSSL has no name for some reasons, only a text with a source line.
+            reason = error.reason or str(error).partition(" (_ssl.c")[0].removeprefix("[SSL] ")
+            self._fail_exchange("the server closed the connection" if cut else reason)
             self.abort()
             return
         self._flush()

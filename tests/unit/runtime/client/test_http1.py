@@ -526,7 +526,7 @@ async def test_a_damaged_tls_record_is_reported_by_its_reason_alone() -> None:
         serving(damage, authority.server("127.0.0.1")) as wire,
         transport_to(wire.url, tls=authority.client()) as transport,
     ):
-        with pytest.raises(TransportError, match=r"before the response: [A-Z_]+$"):
+        with pytest.raises(TransportError, match=r"before the response: ([A-Z_]+|record layer failure)$"):
             await transport.request(GET)
 
 
