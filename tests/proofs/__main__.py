@@ -15,7 +15,7 @@ Run checks that take longer than ./dev test, and write each result to .cache/pro
 
   ./dev prove                                  every proof with its default budget
   ./dev prove simulation --for 3600            an hour of random days
-  ./dev prove mutation --seed 2 --cases 200    the share of 200 new mutants that the tests catch
+  ./dev prove life --seed 5000 --cases 200     200 days in the life of lent servers
 
 Exit code: 0 everything passed, 1 there were failures, 2 wrong arguments.
 """

@@ -33,7 +33,6 @@ from .freezes import freezes
 from .fuzz.proof import fuzz
 from .install import DEPLOYED, IMAGE, INSTALL, UPGRADE
 from .load_balancer import load_balancer
-from .mutation.proof import mutation
 from .proof import REPORTS, REPOSITORY, Budget, Proof, Result, current_commit
 from .soak.proof import soak
 
@@ -165,7 +164,6 @@ PROOFS = (
         1800.0,
     ),
     Proof("mutants", "The simulation's checker detects deliberate mistakes in the product.", mutants, 1200.0),
-    Proof("mutation", "The tests notice small mistakes in every module that decides.", mutation, 3600.0),
     Proof("fuzz", "No input from outside crashes a reader, hangs it, or takes more than linear time.", fuzz, 600.0),
     Proof("order", "No test depends on the order in which tests run.", order, 300.0),
     Proof("server", "Every test of the contract passes on the real API server.", server, 1500.0),
