@@ -78,6 +78,7 @@ class Code(StrEnum):
     NOT_LAUNCHABLE = "NotLaunchable"
     WORKLOAD_ACCESS = "WorkloadAccessFailed"
     HOSTS_IN_TROUBLE = "HostsInTrouble"
+    NOT_CONFIRMED = "NotConfirmed"
     AT_RISK = "HandbackAtRisk"
     UNKNOWN_FIELDS = "UnknownFields"
     HOST_WARNINGS = "HostWarnings"
@@ -86,6 +87,7 @@ class Code(StrEnum):
 
 
 _SEVERITY: Final = {
+    Code.NOT_CONFIRMED: Severity.WARNING,
     Code.AT_RISK: Severity.WARNING,
     Code.UNKNOWN_FIELDS: Severity.WARNING,
     Code.HOST_WARNINGS: Severity.WARNING,
@@ -254,8 +256,13 @@ class Health(NamedTuple):
 
     @property
     def back(self) -> bool:
-        """Whether its owner has it."""
-        return self.state is State.DOWN and not self.server_in_use
+        """Whether its owner is known to have it."""
+        return self.state is State.DOWN and not self.server_in_use and not self.not_confirmed
+
+    @property
+    def not_confirmed(self) -> bool:
+        """Whether the cluster's jobs may still run on the server, although its last Machine was removed."""
+        return self.problem(Code.NOT_CONFIRMED) is not None
 
     @property
     def late(self) -> bool:
@@ -322,6 +329,8 @@ def _problems(status: Status) -> Iterator[Problem]:
         yield _from(Code.NOT_LAUNCHABLE, status.condition(CapacityCondition.TARGET_RESOLVED))
     if broken := next((each for each in map(status.condition, WORKLOAD_CONDITIONS) if each.is_false), None):
         yield _from(Code.WORKLOAD_ACCESS, broken)
+    if (vacated := status.condition("HostVacated")).status == "Unknown":
+        yield _from(Code.NOT_CONFIRMED, vacated)
     if late.is_false:
         yield _from(Code.AT_RISK, late)
     if dropped:

@@ -20,6 +20,7 @@ _WORDS: Final = {
     Code.NOT_LAUNCHABLE: ("not launchable", "is not launchable"),
     Code.WORKLOAD_ACCESS: ("workload cluster", "has trouble in its workload cluster"),
     Code.HOSTS_IN_TROUBLE: ("hosts in trouble", "has hosts in trouble"),
+    Code.NOT_CONFIRMED: ("not confirmed", "is not confirmed to be back"),
     Code.AT_RISK: ("will be late", "will be late"),
     Code.UNKNOWN_FIELDS: ("not launchable", "is not launchable"),
 }

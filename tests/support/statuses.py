@@ -20,6 +20,7 @@ _OCCASIONAL = {
         **_SHARED,
         "MachineReady": ("True/MachineReady", "False/NoMachine", "Unknown/MachineUnreadable"),
         "Launchable": ("True/DryRunPassed", "False/KindUnusable", "False/UnknownFields", "Unknown/NotChecked"),
+        "HostVacated": ("True/Receipt", "Unknown/NoReceipt"),
         "Paused": ("True/Paused", "True/Stopped"),
         "ChildClusterReachable": ("True/Reachable", "False/Unreachable"),
         "ReclaimArmed": ("True/Watching", "False/AgentStopped", "Unknown/AwaitingAgent"),

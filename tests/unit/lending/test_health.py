@@ -7,6 +7,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from fivespot.lending.health import PATIENCE, Announced, Code, Grade, Silent, State, health_of
+from fivespot.lending.owner_words import return_problem
 from fivespot.lending.status import Status
 
 MACHINE = {"machineRef": {"name": "web"}}
@@ -33,6 +34,26 @@ def test_a_server_that_is_not_back_is_late_whatever_else_is_wrong():
 
 def test_a_node_that_outlives_its_machine_is_not_back():
     assert (RUNS_ON.settled, RUNS_ON.back, RUNS_ON.as_wanted) == (True, False, False)
+
+
+def test_a_hand_back_that_is_not_confirmed_is_not_back_and_keeps_its_grade():
+    health = judge("Inactive", "Ready=True", "Scheduled=False", "HostVacated=Unknown/NoReceipt")
+    assert (health.back, health.trouble.code) == (False, Code.NOT_CONFIRMED)
+    assert (health.state, health.grade) == (BACK.state, BACK.grade)
+
+
+@pytest.mark.parametrize(
+    ("conditions", "told"),
+    [
+        (["Late=True/HeldPastClose", "HostVacated=Unknown/NoReceipt"], Code.LATE),
+        (["Late=True/NotReadyInTime", "HostVacated=Unknown/NoReceipt"], Code.NOT_CONFIRMED),
+        (["Late=False/HandbackAtRisk"], Code.AT_RISK),
+        (["Late=True/NodeLost", "Launchable=False/KindUnusable"], None),
+    ],
+)
+def test_an_owner_is_told_only_of_problems_with_the_return(conditions, told):
+    problem = return_problem(judge("Active", *conditions))
+    assert (problem and problem.code) == told
 
 
 def test_a_machine_that_cannot_be_read_is_neither_lent_nor_starting():

@@ -92,7 +92,8 @@ def test_the_page_agrees(seen):
             codes = [each["code"] for each in health["problems"]]
             assert [each.code for each in row.problems] == codes
             assert row.state == ("error" if "Failed" in codes else health["state"])
-            assert (row.back, bool(row.late)) == (health["state"] == "down", "Late" in codes)
+            assert row.back == (health["state"] == "down" and "NotConfirmed" not in codes)
+            assert bool(row.late) == ("Late" in codes)
 
 
 @pytest.mark.contract("B4.10")

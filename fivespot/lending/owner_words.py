@@ -1,0 +1,48 @@
+"""What an owner is told when the return of their server goes wrong. Pure.
+
+An owner may know nothing of Kubernetes, so these sentences name no object and give no command.
+"""
+
+from __future__ import annotations
+
+from typing import Final, NamedTuple
+
+from fivespot.contract.late import NODE_LOST, NOT_READY_IN_TIME
+
+from .health import Code, Health, Problem
+
+
+class OwnerWords(NamedTuple):
+    """A heading without a full stop, and the sentences below it."""
+
+    title: str
+    note: str
+
+
+_WORDS: Final = {
+    Code.LATE: OwnerWords("Was due back at {due}", "The cluster still has it."),
+    Code.NOT_CONFIRMED: OwnerWords(
+        "Return not confirmed",
+        "The server has not confirmed that it is free, so the cluster's jobs may still run on it.",
+    ),
+    Code.AT_RISK: OwnerWords("Lent", "It should be back by {due}, but may be late."),
+}
+RETURN_CODES: Final = tuple(_WORDS)
+
+
+def return_problem(health: Health) -> Problem | None:
+    """Return the most urgent problem with a server's return. A late start or a lost node costs an owner nothing."""
+    for problem in health.problems:
+        late_for_cluster = problem.code is Code.LATE and problem.reason in (NOT_READY_IN_TIME, NODE_LOST)
+        if problem.code in RETURN_CODES and not late_for_cluster:
+            return problem
+    return None
+
+
+def owner_words(code: Code, due: str) -> OwnerWords:
+    """Describe one of :data:`RETURN_CODES`.
+
+    :param due: the deadline on the reader's clock, such as "07:00 on Tuesday".
+    """
+    title, note = _WORDS[code]
+    return OwnerWords(title.format(due=due), f"{note.format(due=due)} Please tell the people who run the cluster.")
