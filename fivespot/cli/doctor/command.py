@@ -64,14 +64,14 @@ def _lines(results: Sequence[CheckResult], width: int, zone: Zone) -> Iterator[s
         parts = textwrap.wrap(text, max(width - len(_INDENT), 30), break_long_words=False, break_on_hyphens=False)
         return f"\n{_INDENT}".join(parts)
 
-    def row(severity: Severity, check: str, text: str) -> str:
-        return f"{click.style(f'{severity!s:<9}', fg=_COLOURS[severity])}{check:<12}{wrapped(text)}"
+    def row(severity: Severity, check: str, text: str, word: str = "") -> str:
+        return f"{click.style(f'{word or severity!s:<9}', fg=_COLOURS[severity])}{check:<12}{wrapped(text)}"
 
     for result in results:
         if not result.findings:
             yield row(Severity.OK, result.name, result.summary)
-        for finding in result.findings[:_SHOWN]:
-            yield row(finding.severity, result.name, finding.problem)
+        for finding in (*result.notes, *result.findings[:_SHOWN]):
+            yield row(finding.severity, result.name, finding.problem, "note" if finding in result.notes else "")
             if finding.also:
                 more = f" and {len(finding.also) - _NAMED} more" if len(finding.also) > _NAMED else ""
                 yield _INDENT + wrapped(f"Likewise: {'; '.join(finding.also[:_NAMED])}{more}.")

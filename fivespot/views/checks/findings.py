@@ -51,11 +51,13 @@ class CheckResult:
     """Collects the findings of one check.
 
     :param summary: shown if there is no finding.
+    :param notes: suggestions. They are no faults, so they change neither the severity nor an exit code.
     """
 
     name: str
     summary: str = ""
     findings: list[Finding] = field(default_factory=list)
+    notes: list[Finding] = field(default_factory=list)
     _by_cause: dict[Hashable, Finding] = field(default_factory=dict, init=False, repr=False)
 
     @property
@@ -67,6 +69,9 @@ class CheckResult:
 
     def warning(self, code: str, problem: str, advice: str, command: str = "", *, cause: Cause | None = None) -> None:
         self._add(Finding(Severity.WARNING, code, problem, advice, command), cause)
+
+    def note(self, code: str, problem: str, advice: str, command: str = "") -> None:
+        self.notes.append(Finding(Severity.OK, code, problem, advice, command))
 
     def _add(self, finding: Finding, cause: Cause | None) -> None:
         if cause is not None:
@@ -90,4 +95,7 @@ class CheckResult:
     def to_json(self) -> dict[str, Any]:
         findings = [{**asdict(finding), "severity": str(finding.severity)} for finding in self.findings]
         summary = "" if findings else self.summary
-        return {"name": self.name, "status": str(self.severity), "summary": summary, "findings": findings}
+        shown = {"name": self.name, "status": str(self.severity), "summary": summary, "findings": findings}
+        if self.notes:
+            shown["notes"] = [{**asdict(note), "severity": "note"} for note in self.notes]
+        return shown
