@@ -16,7 +16,7 @@ from rich.text import Text
 
 from fivespot.cli.zones import in_one_zone
 from fivespot.lending.health import Code
-from fivespot.lending.kinds import LendableKind
+from fivespot.lending.kinds import Children, LendableKind
 from fivespot.runtime import Key
 from fivespot.views.summaries import LendingSummary, ScheduleSummary, with_late_members
 from fivespot.views.wording import count, natural
@@ -139,9 +139,11 @@ class BoardView:
         page = schedules[self._page * page_size :][:page_size]
         more = f"  {len(page)} of {len(schedules)} schedules; s shows the next" if len(page) < len(schedules) else ""
 
-        totals = Counter(map(_mark, machines))
+        # The hosts of a set have rows of their own, so the set's row would count them a second time.
+        totals = Counter(_mark(row) for row in machines if row.kind.children is not Children.MEMBERS)
+        in_trouble = sum(_mark(row) == _FAILED for row in machines)
         fit = max(1, rows - len(page))
-        ranges = _visible_rows(len(machines), in_trouble=totals[_FAILED], cursor=self._cursor(machines), fit=fit)
+        ranges = _visible_rows(len(machines), in_trouble=in_trouble, cursor=self._cursor(machines), fit=fit)
         shown = [machines[index] for indexes in ranges for index in indexes]
         numbers = " and ".join(f"{indexes.start + 1}-{indexes.stop}" for indexes in ranges)
         part = f"{numbers} of " if len(shown) < len(machines) else ""

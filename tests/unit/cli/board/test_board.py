@@ -41,8 +41,8 @@ class Told:
         body = {"apiVersion": resource.api_version, "kind": resource.kind, "metadata": metadata, **fields}
         kind = ChangeType.DELETED if deleted else ChangeType.MODIFIED
         change = Change(kind, Object.parse(json.dumps(body).encode()))
-        if resource == SCHEDULED_MACHINES:
-            self.board.lending_changed(kinds.MACHINES, change)
+        if resource in kinds.LENDABLE:
+            self.board.lending_changed(kinds.LENDABLE[resource], change)
         elif resource == MACHINES:
             self.board.cluster_machine_changed(change)
         else:
@@ -266,3 +266,14 @@ def test_a_machine_is_in_trouble_a_minute_after_a_close_that_it_missed(told: Tol
     spec, seen = {"schedule": {"kind": HOURS.kind, "name": "nights"}}, {"observedGeneration": 1}
     told.see(SCHEDULED_MACHINES, "web-1", metadata={"generation": 1}, spec=spec, status=status | seen)
     assert f"{mark} web-1" in picture(told)
+
+
+def test_a_set_is_not_counted_beside_its_hosts(told: Told) -> None:
+    late = {"phase": "ShuttingDown", "conditions": conditions(Late="True")}
+    told.see(SCHEDULED_MACHINES, "rack-1", metadata={"labels": {"5spot.finos.org/set": "rack"}}, status=late)
+    told.see(kinds.SETS.resource, "rack", status={"phase": "Inactive", "hosts": 1})
+    view = BoardView(told.board, told.feed, Console(width=100, height=24))
+    picture = view.picture(Frame(datetime.fromisoformat("2026-11-23T08:00:00Z"), "", ""))
+    text = "\n".join(map(str, picture.renderables))
+    assert "! sms/rack" in text
+    assert "! 1 in trouble" in text
