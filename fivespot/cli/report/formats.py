@@ -145,9 +145,9 @@ def _cells(row: Row, zone: Zone) -> dict[str, str]:
         "LEAD TIME": _advice(row.lead_time),
         "RESERVE": _advice(row.reserve),
     }
-    if row.since is None:
+    if row.first_since is None:
         return dict.fromkeys(cells, "-") | {"SINCE": "no record"}
-    return cells | {"SINCE": f"{local(zone, row.since):%Y-%m-%d}"}
+    return cells | {"SINCE": f"{local(zone, row.first_since):%Y-%m-%d}"}
 
 
 def _advice(enough: timedelta | None) -> str:

@@ -57,6 +57,7 @@ class Row:
     :param starts: the activations that count for :attr:`up_on_time`, as ``returns`` do for :attr:`back_on_time`. Of an
         object that was never ready these are the failed ones only: it did nothing on time. A pending start is none yet.
     :param partly_utc: whether some of it could only be counted by the month in UTC.
+    :param first_since: from when the first of them is counted, and so how far the totals reach back.
     """
 
     namespace: str
@@ -70,6 +71,7 @@ class Row:
     returns: int = 0
     partly_utc: bool = False
     periods: Sequence[Periods] = ()
+    first_since: datetime | None = None
 
     @property
     def on_time(self) -> float | None:
@@ -186,18 +188,20 @@ def _row(record: Record, month: Month | None, start: datetime, now: datetime) ->
         exact = month is None or month == month.in_utc
     starts = total.activations - total.pending_starts if total.ready_seconds else 0
     returns = total.handbacks if total.ready_seconds or replicas else 0
+    since = min(max(history.since, start), now)
     return Row(
         record.namespace,
         record.name,
         objects,
         0,
-        min(max(history.since, start), now),
+        since,
         total,
         replicas,
         max(starts, failed_starts(total)),
         max(returns, failed_returns(total)),
         not exact,
         periods,
+        since,
     )
 
 
@@ -214,6 +218,7 @@ def _sum(namespace: str, name: str, rows: Sequence[Row]) -> Row:
         sum(row.returns for row in rows),
         any(row.partly_utc for row in rows),
         [each for row in rows for each in row.periods],
+        min((row.first_since for row in rows if row.first_since is not None), default=None),
     )
 
 

@@ -90,7 +90,7 @@ def test_the_table_has_a_row_for_each_machine_and_the_total() -> None:
         "a m9 10.0 1 0 100 % 0 0 100 % 1m 2m 2027-01-20",
         "a m10 202.0 20 1 95 % 1 ? 95 % 5m 3m 2027-01-01",
         "b new - - - - - - - - - no record",
-        "TOTAL 212.0 21 1 95 % 1 ? 95 % 5m 3m 2027-01-20",
+        "TOTAL 212.0 21 1 95 % 1 ? 95 % 5m 3m 2027-01-01",
     ]
 
 
