@@ -170,10 +170,7 @@ class LendingSummary:
     def at(self, now: datetime, schedule: ScheduleSummary | None) -> LendingSummary:
         """Return it with the health that it has at an instant, beside its schedule."""
         health = self.health.at(now, schedule.announced if schedule is not None else None)
-        booking = first_booking(self.reclaims, now) if self.reclaims else None
-        if booking is not None and self.status.has_objects and not health.late:
-            # Status knows nothing of a booking that was made while no manager ran.
-            health = health.with_problem(unreported_lateness(Deadline(gone_by=booking.start), now))
+        health = with_missed_booking(health, self.status, self.reclaims, now)
         return self if health is self.health else replace(self, health=health)
 
     def with_members(self, members: Iterable[LendingSummary]) -> LendingSummary:
@@ -210,6 +207,14 @@ def summarize(kind: LendableKind, obj: Object) -> LendingSummary:
         reclaims=tuple(with_emergency(head.annotations)),
         set_name=head.labels.get(names.LABEL_SET, "") if kind is MACHINES else "",
     )
+
+
+def with_missed_booking(health: Health, status: Status, reclaims: Sequence[Reclaim], now: datetime) -> Health:
+    """Add the lateness for a booking that was made while no manager ran, of which status knows nothing."""
+    booking = first_booking(reclaims, now) if reclaims else None
+    if booking is None or not status.has_objects or health.late:
+        return health
+    return health.with_problem(unreported_lateness(Deadline(gone_by=booking.start), now))
 
 
 def with_late_members(lendings: Sequence[LendingSummary]) -> list[LendingSummary]:

@@ -12,6 +12,7 @@ from msgspec import structs
 
 from fivespot.api import ConditionType, InvalidObject, names, validate_machine
 from fivespot.cli.timeline.formats import length, moment
+from fivespot.cli.zones import in_zone
 from fivespot.contract.reclaim import deciding
 from fivespot.controllers.scheduledmachine import reported_booking
 from fivespot.forecast.forecast import Forecast, Interval, Period
@@ -19,13 +20,16 @@ from fivespot.forecast.lending import Lending, Window, foresee, ruling_of
 from fivespot.forecast.schedules import Schedule
 from fivespot.forecast.situation import Situation, situation_of
 from fivespot.lending.controls import HOLD, Want
+from fivespot.lending.health import health_of
+from fivespot.lending.owner_words import RETURN_CODES
 from fivespot.lending.servers import server_of
 from fivespot.lending.status import Status, text_at, value_at
 from fivespot.providers.references import section
 from fivespot.runtime import ConfigError
 from fivespot.runtime.objects import group_of, rfc3339
 from fivespot.schedule import Zone
-from fivespot.views.wording import count
+from fivespot.views.summaries import with_missed_booking
+from fivespot.views.wording import count, problem_line
 
 _ROWS: Final = 31
 _NAMED: Final = 5
@@ -89,7 +93,7 @@ class MachineTimeline:
             title += f": due back {f'{length(handback.deadline)} after' if handback.deadline else 'at'} the close"
         yield title
         if self.note:
-            yield click.style(f"{self.note[0].upper()}{self.note[1:]}", fg="yellow")
+            yield click.style(in_zone(zone, f"{self.note[0].upper()}{self.note[1:]}"), fg="yellow")
         if self.lendings:
             has_deadline = handback or any(each.shutdown and each.shutdown.gone for each in self.lendings)
             yield click.style(_cells("Wanted from", "Drain begins", "Gone by" if has_deadline else ""), dim=True)
@@ -189,7 +193,7 @@ def _group_of(body: Mapping[str, Any], situation: Situation, period: Period, now
     """Return None for a machine that simply follows its schedule, whose own table then says everything."""
     status = Status(body.get("status"))
     set_name = text_at(body, "metadata", "labels", names.LABEL_SET)
-    note = "; ".join(dict.fromkeys(_notes(situation, status, now)))
+    note = "; ".join(dict.fromkeys([*_missed_times(body, situation, now), *_notes(situation, status, now)]))
     if not (note or set_name or situation.other_names) and value_at(body, "spec", "handback") is None:
         return None
     if problems := _invalid_timeouts(body):
@@ -210,6 +214,14 @@ def _invalid_timeouts(body: Mapping[str, Any]) -> list[str]:
     except InvalidObject as error:
         return [str(problem) for problem in error.problems if problem.field.startswith(_TIMEOUTS)]
     return []
+
+
+def _missed_times(body: Mapping[str, Any], situation: Situation, now: datetime) -> list[str]:
+    """Describe what is late, at risk or not confirmed. The table alone would suggest that all goes as planned."""
+    status = Status(body.get("status"))
+    health = health_of(status, value_at(body, "metadata", "generation")).at(now, None)
+    health = with_missed_booking(health, status, situation.own.reclaims, now)
+    return [problem_line(problem) for problem in health.problems if problem.code in RETURN_CODES]
 
 
 def _notes(situation: Situation, status: Status, now: datetime) -> Iterator[str]:

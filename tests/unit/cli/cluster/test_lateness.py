@@ -38,6 +38,8 @@ def close_in(rig: Rig, minutes: int) -> datetime:
 def opinions(rig: Rig, name: str) -> dict[str, Any]:
     obj = rig.do(rig.client.get(SCHEDULED_MACHINES, Key(rig.namespace, name)))
     [check] = rig.json(f"doctor -n {rig.namespace} --check machines")["checks"]
+    notes = " ".join(each["note"] for each in rig.json(f"timeline {name}").get("machines", ()))
+    assert rig.named(name).state("Late") is None or rig.named(name).condition("Late")["message"] in notes
     return {
         "why": (rig.json(f"why {name}")["late"] or {}).get("reason"),
         "doctor": [each["code"] for each in check["findings"]],
