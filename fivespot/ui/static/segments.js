@@ -74,10 +74,10 @@ function keptByOwner(machine, now) {
 
 /** What status says of a shutdown that no forecast covers: the Machine is deleted already, or there is no forecast. */
 function reportedShutdown(machine, now) {
-  const { state, cleanup, handback_deadline: deadline } = machine;
-  if (state === "draining" && deadline) return [segment(now, deadline, "draining", HANDBACK)];
-  if (state !== "grace" || isForeseen(machine)) return [];
-  return shutdownSegments({ unwanted: now, drain: cleanup, gone: deadline ?? cleanup + machine.drain, promised: deadline });
+  const { state, cleanup = now, handback_deadline: deadline } = machine;
+  const gone = deadline ?? machine.shutdown_end;
+  const uncovered = state === "draining" || (state === "grace" && !isForeseen(machine));
+  return uncovered && gone ? shutdownSegments({ unwanted: now, drain: cleanup, gone, promised: deadline }) : [];
 }
 
 function lendingSegments(machine, { start, close, down, used }, knownUntil, now) {

@@ -60,8 +60,7 @@ function coming(server, now) {
 function dueBack(server, now) {
   const deadline = server.overdue_since ?? (server.due_back < now ? server.due_back : server.handback_deadline);
   if (deadline) return { at: deadline, promised: true };
-  if (server.state === "grace") return { at: server.cleanup + server.drain };
-  if (!server.wanted) return server.since ? { at: server.since + server.drain } : null;
+  if (server.state === "grace" || !server.wanted) return server.shutdown_end ? { at: server.shutdown_end } : null;
   const lendings = isForeseen(server) ? server.future.coming : [];
   const present = lendings.findLast(({ start, used }) => used && start <= now);
   if (present?.down) return { at: present.down.gone, promised: present.down.promised };

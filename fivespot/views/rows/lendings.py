@@ -116,6 +116,7 @@ def read_lending(obj: Object, kind: LendableKind, now: datetime) -> tuple[Machin
         held_until=stamp(_end_of_hold(situation)) if freeze else None,
         overdue_since=stamp(first_missed_deadline(status, health)),
         due_back=stamp(_due_back(situation, status, health, now)),
+        shutdown_end=stamp(_shutdown_end(situation, status, health)),
         **_state_fields(head, status, health),
         **_problem_fields(health),
         **_handback_fields(status, cause),
@@ -199,6 +200,15 @@ def _due_back(situation: Situation, status: Status, health: Health, now: datetim
     if booking is None or booking.start is None:
         return health.deadline.gone_by
     return min(booking.start, health.deadline.gone_by or booking.start)
+
+
+def _shutdown_end(situation: Situation, status: Status, health: Health) -> datetime | None:
+    drain_start = status.next_cleanup if health.state is State.GRACE else None
+    if health.state is State.DRAINING and status.shutdown_requested is not None and not situation.running:
+        # Status dates a shutdown from before its grace period. The Machine ceased to be ready when it was deleted.
+        deleted = status.condition(ConditionType.MACHINE_READY).since
+        drain_start = max(status.shutdown_requested, deleted or status.shutdown_requested)
+    return None if drain_start is None else drain_start + situation.terms.drain
 
 
 def _machine(

@@ -76,6 +76,7 @@ class MachineRow(_Row, frozen=True, tag="machine"):
     :param held_until: the end of its hold, unless the stop or the Cluster's pause keeps it too.
     :param overdue_since: the first deadline that the present Machine missed, if its schedule has opened since.
     :param due_back: the deadline of what is lent now, also for a booking that no controller has reported yet.
+    :param shutdown_end: when the grace period or drain that is under way ends with the machine gone, at the longest.
     :param forecast: the id of its :class:`RowForecast`.
     :param seen: what no status keeps, as far as this process saw it; the feed sets it.
     """
@@ -123,6 +124,7 @@ class MachineRow(_Row, frozen=True, tag="machine"):
     held_until: int | None = None
     overdue_since: int | None = None
     due_back: int | None = None
+    shutdown_end: int | None = None
     forecast: str = ""
     past: msgspec.Raw = NO_PAST
     seen: tuple[tuple[int, str], ...] = ()

@@ -15,6 +15,7 @@ from fivespot.testing.faults import Fail, Rule
 from fivespot.views.rows import lending_row
 from fivespot.views.summaries import summarize_machine
 from simulation.fleet import SCHEDULED_MACHINES, SWITCHES
+from support.page import shown
 from support.rig import Rig
 
 DEADLINE = {"handback": {"deadline": "0s", "reserve": "1m"}, "nodeDrainTimeout": "2m"}
@@ -190,3 +191,14 @@ def test_doctor_groups_hosts_that_miss_one_deadline_by_what_keeps_them(rig: Rig)
     groups = [[path.partition("/")[2] for path in (each["problem"].split()[0], *each["also"])] for each in late]
     assert groups == [["slow-1", "slow-2"], ["web"]]
     assert rig.named("slow-1").status["message"] in late[0]["problem"]
+
+
+def test_the_page_keeps_the_end_of_a_shutdown_when_its_grace_period_is_over(rig: Rig) -> None:
+    rig.edit(gracefulShutdownTimeout="20m", nodeDrainTimeout="15m")
+    rig.of(rig.system.family.machine).edit(deleteAfterSeconds=600)
+    gone = close_in(rig, 1) + timedelta(minutes=35)
+    for _stage in ("grace", "drain"):
+        rig.wait(660)
+        page = rig.do(shown(rig.client, rig.namespace, "web"))
+        assert page["planned"][-1]["end"] == pytest.approx(gone.timestamp(), abs=2)
+        assert f"{gone:%H:%M}" in page["standing"]["note"]
