@@ -2,13 +2,15 @@
 
 from __future__ import annotations
 
+from collections.abc import Callable
+from dataclasses import replace
 from typing import Any, Final
 
 import msgspec
 
 from fivespot.api import names
 from fivespot.controllers.scheduledmachine import Answers, Snapshot
-from fivespot.runtime import Cache, Client, FivespotError, Informer, Object, Projection, Selector
+from fivespot.runtime import Cache, Client, FivespotError, Informer, Key, Object, Projection, Selector
 from fivespot.runtime.telemetry.events import EVENTS
 from fivespot.views.explanation.document import to_json
 from fivespot.views.explanation.explain import explain
@@ -44,7 +46,10 @@ _EVENT: Final = Projection("event", _keep_event, frozenset())
 class MachineDetail:
     """Follows one machine for one stream. It watches that machine's events until it is closed."""
 
-    def __init__(self, cache: Cache, client: Client, inputs: CachedInputs) -> None:
+    def __init__(
+        self, cache: Cache, client: Client, inputs: CachedInputs, find_machine: Callable[[Key], Object | None]
+    ) -> None:
+        self._find_machine = find_machine
         self._cache = cache
         self._client = client
         self._inputs = inputs
@@ -91,6 +96,8 @@ class MachineDetail:
         self._answers = found.snapshot.answers
         if not found.unanswered:
             self._due = clock.monotonic() + _REFRESH
+        if found.holder_key is not None:
+            found = replace(found, holder=self._find_machine(found.holder_key))
         why = to_json(explain(found))
         del why["at"]
         return {"why": why, "tree": _tree(found.snapshot)}

@@ -104,7 +104,7 @@ class WebUi:
 
         :raises Denied: the viewer may see nothing, or has too many pages open.
         """
-        detail = MachineDetail(self._cache, self._client, self._inputs)
+        detail = MachineDetail(self._cache, self._client, self._inputs, self._sources.machines.get)
         clock, actions = self._client.clock, self._settings.act_as is not None
         stream = ViewerStream(request, self._viewers, self._feed, self._sources, detail, clock, actions=actions)
         viewer, _ = await stream.authorize()

@@ -160,6 +160,8 @@ class LendingSummary:
     def headline(self) -> str:
         """What needs attention and who took it back, else what keeps it as it is, else the controller's message."""
         message = self.status.message
+        if self.health.server_in_use and self.health.settled:
+            message = f"its server is not back: {text_at(self.status.raw, 'serverInUseBy')} has it"
         if troubles := self.health.distinct_troubles:
             return "; ".join(filter(None, (*map(problem_line, troubles), self.taken_back)))
         if self.taken_back:

@@ -21,6 +21,7 @@ from fivespot.views.explanation.judge import Evaluated
 from fivespot.views.explanation.live import Unread
 from fivespot.views.explanation.remedies import remedies
 from fivespot.views.explanation.verdict import Remedy, Settled
+from fivespot.views.summaries import summarize_machine
 from fivespot.views.wording import problem_phrase, verdict_word
 
 _TEXT: Final = 2048
@@ -119,6 +120,8 @@ def explain(evaluated: Evaluated) -> Explanation:
         announced = Announced(snapshot.spec.schedule.name, schedule.active, schedule.since, schedule.next_change)
         health = health.at(snapshot.now, announced)
     settled = Settled.CANNOT_TELL if doubt else Settled.of(health)
+    if settled is Settled.AS_WANTED and _kept_by_other_name(evaluated):
+        settled = Settled.NOT_AS_WANTED
     reported = not plan.quiet and not evaluated.unanswered
     message = plan.message if reported else (evaluated.unanswered or _unreadable(snapshot) or plan.why_waiting)
     machine = snapshot.machine
@@ -171,6 +174,15 @@ def _in_doubt(evaluated: Evaluated) -> bool:
     return bool(evaluated.unanswered) or evaluated.plan.quiet or _schedule_decides_unread(evaluated)
 
 
+def _kept_by_other_name(evaluated: Evaluated) -> bool:
+    """Whether another name has its server although nothing wants that. Names that take turns are in order."""
+    if evaluated.holder_key is None:
+        return False
+    if evaluated.holder is None or CAUSES[evaluated.plan.want].blocks_server:
+        return True
+    return not summarize_machine(evaluated.holder).health.wanted
+
+
 def _health(evaluated: Evaluated) -> Health:
     """Judge the status that the controller would write now, with the problems that it alone can know."""
     head = evaluated.snapshot.head
@@ -220,8 +232,10 @@ def _settled_phrase(evaluated: Evaluated, health: Health) -> str:
     machine = evaluated.snapshot.machine
     wanted = "down" if evaluated.plan.want.down else "up"
     state = f"{wanted}, and its node {machine.node} is ready" if machine else f"{wanted}, {evaluated.plan.message}"
+    if evaluated.holder_key is not None:
+        state = f"down, but its server is not back: {evaluated.holder_key} has it"
     if (trouble := health.trouble) is None:
-        return f"is as wanted: {state}"
+        return f"is {state}" if health.server_in_use else f"is as wanted: {state}"
     return f"{problem_phrase(trouble.code)}: {trouble.message} (it is {state})"
 
 

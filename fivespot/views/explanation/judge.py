@@ -3,7 +3,8 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
-from dataclasses import dataclass
+from contextlib import suppress
+from dataclasses import dataclass, replace
 from datetime import datetime
 from typing import Any, Protocol
 
@@ -12,8 +13,9 @@ from fivespot.controllers.scheduledmachine import Answers, Inputs, Plan, Snapsho
 from fivespot.forecast.situation import Situation, read_situation
 from fivespot.lending.health import health_of
 from fivespot.lending.kinds import SCHEDULED_MACHINES
-from fivespot.lending.status import Status, mapping_at, read_instant, value_at
+from fivespot.lending.status import Status, mapping_at, read_instant, text_at, value_at
 from fivespot.runtime import (
+    ApiError,
     Client,
     Clock,
     GroupKind,
@@ -36,6 +38,7 @@ class Evaluated:
     :param unanswered: the question that could not be answered, with the reason; "" when there is none.
     :param remembered: the plan is that of a refusal which the controller reported and will not try again before its
         time.
+    :param holder: the ScheduledMachine that :attr:`holder_key` names, if it exists and could be read.
     """
 
     snapshot: Snapshot
@@ -47,6 +50,13 @@ class Evaluated:
     unread: tuple[Unread, ...]
     unanswered: str = ""
     remembered: bool = False
+    holder: Object | None = None
+
+    @property
+    def holder_key(self) -> Key | None:
+        """The other name under which its server has a machine."""
+        name = text_at(self.status.raw, "serverInUseBy")
+        return Key(self.snapshot.head.namespace, name) if name else None
 
     @property
     def reported(self) -> Status:
@@ -84,7 +94,11 @@ async def judge(client: Client, clock: Clock, key: Key, *, capi_version: str | N
     :raises ApiError, TransportError: it cannot be read, or the server does not answer.
     """
     obj, inputs = await client.get(SCHEDULED_MACHINES, key), LiveInputs(client, capi_version)
-    return await judge_object(client, clock, obj, inputs, capi_version=capi_version, answers=Answers())
+    evaluated = await judge_object(client, clock, obj, inputs, capi_version=capi_version, answers=Answers())
+    if evaluated.holder_key is not None:
+        with suppress(ApiError):
+            return replace(evaluated, holder=await client.get(SCHEDULED_MACHINES, evaluated.holder_key))
+    return evaluated
 
 
 async def judge_object(

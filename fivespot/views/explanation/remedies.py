@@ -41,6 +41,8 @@ _SERVICE_ACCOUNT: Final = f"system:serviceaccount:{names.SYSTEM_NAMESPACE}:5spot
 def remedies(evaluated: Evaluated) -> Iterator[Remedy]:
     """The remedies of an evaluation, the most important first. Commands carry names only."""
     yield from _rights(evaluated)
+    if evaluated.holder is not None:
+        yield Remedy("ExplainMachine", "to see when its server comes back", f"fivespot why {evaluated.holder.key}")
     yield from _decisions(evaluated)
     yield from _pauses(evaluated)
     yield from _stop(evaluated)

@@ -202,3 +202,22 @@ def test_the_page_keeps_the_end_of_a_shutdown_when_its_grace_period_is_over(rig:
         page = rig.do(shown(rig.client, rig.namespace, "web"))
         assert page["planned"][-1]["end"] == pytest.approx(gone.timestamp(), abs=2)
         assert f"{gone:%H:%M}" in page["standing"]["note"]
+
+
+def test_why_under_a_new_name_is_not_as_wanted_until_the_old_name_has_returned_the_server(rig: Rig) -> None:
+    rig.named("old").create(hostID="serial-9")
+    rig.wait(60)
+    rig.named("new").create(hostID="serial-9", enabled=False)
+    rig.wait(10)
+    taking_turns = rig.json("why new")
+    assert taking_turns["verdict"] == "AsWanted"
+    assert f"{rig.namespace}/old" in taking_turns["headline"]
+
+    rig.of(rig.system.family.machine, "old").edit(deleteAfterSeconds=300)
+    rig.named("old").delete()
+    rig.wait(60)
+    kept = rig.json("why new")
+    assert kept["verdict"] == "NotAsWanted"
+    assert kept["remedies"][0]["command"] == f"fivespot why {rig.namespace}/old"
+    rig.wait(400)
+    assert rig.run("why new").exit_code == 0
