@@ -6,7 +6,7 @@ repeat :class:`Grade`, and a test proves them equal.
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from datetime import datetime, timedelta
 from enum import IntEnum, StrEnum
 from typing import Final, NamedTuple
@@ -20,9 +20,11 @@ from fivespot.contract import (
     PROVIDER_UNREADABLE,
     STATUS_ACTIVE_MISSING,
 )
-from fivespot.contract.late import HANDBACK_OVERDUE, HELD_PAST_CLOSE
+from fivespot.contract.late import HANDBACK_OVERDUE, HELD_PAST_CLOSE, NODE_LOST, NOT_READY_IN_TIME
+from fivespot.contract.reclaim import Reclaim
 from fivespot.runtime.objects import rfc3339
 
+from .bookings import first_booking
 from .controls import CAUSES, Want
 from .deadline import NO_DEADLINE, Deadline, DeadlineState, reported_deadline
 from .status import HostCounts, StatedCondition, Status, value_at
@@ -39,9 +41,12 @@ REMARKS: Final = (Reason.MEMBER_EDITED, Reason.MEMBER_KEPT, Reason.WAITING_FOR_S
 """The reasons in a set's ``status.trouble`` for a host that works as it is."""
 PATIENCE: Final = timedelta(seconds=60)
 """The time that a working controller may take to report a change."""
+NOT_UP: Final = (NOT_READY_IN_TIME, NODE_LOST)
+"""The reasons of ``Late`` for which the cluster lacks the server. With any other, the owner lacks it."""
 OUTRANK_SCHEDULE: Final = frozenset(want for want, cause in CAUSES.items() if not cause.by_schedule)
 
 _PHASES: Final = frozenset({*Phase, *CapacityPhase})
+_NOT_CONFIRMED: Final = (Reason.NO_RECEIPT, Reason.NODE_NOT_READY)
 _SCHEDULE_FAILS: Final = (PROVIDER_NOT_READY, PROVIDER_UNREADABLE)
 _SCHEDULE_MISSING: Final = (PROVIDER_CRD_NOT_INSTALLED, PROVIDER_NOT_FOUND, STATUS_ACTIVE_MISSING)
 
@@ -196,6 +201,7 @@ class Health(NamedTuple):
     :param current: the status is that of the present spec.
     :param deadline: as reported, while there is something to hand back.
     :param server_in_use: a machine of another name is on its server.
+    :param vacated: when the server was free by its guard's receipt, unless it is wanted again.
     """
 
     state: State
@@ -207,11 +213,12 @@ class Health(NamedTuple):
     awaited: Awaited
     deadline: Deadline = NO_DEADLINE
     server_in_use: bool = False
+    vacated: datetime | None = None
 
     def at(self, now: datetime, schedule: Announced | None) -> Health:
         """Add the problems that only a clock shows. The grade stays, because the health checks have no clock."""
         health = self.with_problem(self.awaited.missed(schedule, now))
-        if self.deadline.gone_by is None or self.late:
+        if self.deadline.gone_by is None or self.late_back:
             return health
         held = self.problem(Code.HELD) is not None
         return health.with_problem(unreported_lateness(self.deadline, now, held=held))
@@ -256,8 +263,9 @@ class Health(NamedTuple):
 
     @property
     def back(self) -> bool:
-        """Whether its owner is known to have it."""
-        return self.state is State.DOWN and not self.server_in_use and not self.not_confirmed
+        """Whether its owner is known to have it. A receipt tells so before the machine's objects are gone."""
+        free = self.state is State.DOWN or self.vacated is not None
+        return free and not self.server_in_use and not self.not_confirmed
 
     @property
     def not_confirmed(self) -> bool:
@@ -267,6 +275,11 @@ class Health(NamedTuple):
     @property
     def late(self) -> bool:
         return self.problem(Code.LATE) is not None
+
+    @property
+    def late_back(self) -> bool:
+        late = self.problem(Code.LATE)
+        return late is not None and late.reason not in NOT_UP
 
 
 def health_of(status: Status, generation: int) -> Health:
@@ -289,9 +302,18 @@ def health_of(status: Status, generation: int) -> Health:
     grade = _grade(status, codes, settled=settled) if current else Grade.CHANGING
     awaited = _awaited(status, codes, state) if current else Awaited()
     to_hand_back = status.has_objects or status.condition(CapacityCondition.HANDBACK_COMPLETE).is_false
-    deadline = reported_deadline(status) if to_hand_back else NO_DEADLINE
+    vacated = status.vacated if state in (State.DOWN, State.DRAINING) and not wanted else None
+    deadline = reported_deadline(status) if to_hand_back and vacated is None else NO_DEADLINE
     server_in_use = bool(status.raw.get("serverInUseBy"))
-    return Health(state, problems, grade, wanted, settled, current, awaited, deadline, server_in_use)
+    return Health(state, problems, grade, wanted, settled, current, awaited, deadline, server_in_use, vacated)
+
+
+def with_missed_booking(health: Health, status: Status, reclaims: Sequence[Reclaim], now: datetime) -> Health:
+    """Add the lateness for a booking that was made while no manager ran, of which status knows nothing."""
+    booking = first_booking(reclaims, now) if reclaims else None
+    if booking is None or not status.has_objects or health.late_back or health.vacated is not None:
+        return health
+    return health.with_problem(unreported_lateness(Deadline(gone_by=booking.start), now))
 
 
 def _awaited(status: Status, codes: set[Code], state: State) -> Awaited:
@@ -329,7 +351,7 @@ def _problems(status: Status) -> Iterator[Problem]:
         yield _from(Code.NOT_LAUNCHABLE, status.condition(CapacityCondition.TARGET_RESOLVED))
     if broken := next((each for each in map(status.condition, WORKLOAD_CONDITIONS) if each.is_false), None):
         yield _from(Code.WORKLOAD_ACCESS, broken)
-    if (vacated := status.condition("HostVacated")).status == "Unknown":
+    if (vacated := status.condition(ConditionType.HOST_VACATED)).status == "Unknown":
         yield _from(Code.NOT_CONFIRMED, vacated)
     if late.is_false:
         yield _from(Code.AT_RISK, late)
@@ -351,7 +373,7 @@ def _lacks_target(status: Status) -> bool:
 def _problems_of_set(status: Status, counts: HostCounts) -> Iterator[Problem]:
     ready = status.condition(ConditionType.READY)
     in_trouble = ready.reason == Reason.HOSTS_IN_TROUBLE
-    notes = [note for note in status.trouble if note.reason not in REMARKS]
+    notes = [note for note in status.trouble if note.reason not in (*REMARKS, *_NOT_CONFIRMED)]
     unresolved = [note for note in notes if note.reason in (*_SCHEDULE_FAILS, *_SCHEDULE_MISSING)]
     if in_trouble and counts.late:
         yield _from(Code.LATE, ready)
@@ -360,7 +382,9 @@ def _problems_of_set(status: Status, counts: HostCounts) -> Iterator[Problem]:
         yield Problem(Code.NO_VERDICT, unresolved[0].reason, unresolved[0].message, ready.since)
     if in_trouble:
         yield _from(Code.HOSTS_IN_TROUBLE, ready)
-    elif notes and not unresolved:
+    if status.raw.get("notConfirmed"):
+        yield Problem(Code.NOT_CONFIRMED, Reason.HANDBACK_NOT_CONFIRMED, status.message)
+    if notes and not unresolved and not in_trouble:
         yield Problem(Code.HOST_WARNINGS, notes[0].reason, f"{notes[0].name}: {notes[0].message}")
     if ready.reason == Reason.HOSTS_PAUSED:
         yield _from(Code.HELD, ready)

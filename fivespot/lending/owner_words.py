@@ -7,8 +7,6 @@ from __future__ import annotations
 
 from typing import Final, NamedTuple
 
-from fivespot.contract.late import NODE_LOST, NOT_READY_IN_TIME
-
 from .health import Code, Health, Problem
 
 
@@ -20,7 +18,8 @@ class OwnerWords(NamedTuple):
 
 
 _WORDS: Final = {
-    Code.LATE: OwnerWords("Was due back at {due}", "The cluster still has it."),
+    # While no manager runs, a guard may have freed the server without anybody's knowing.
+    Code.LATE: OwnerWords("Was due back at {due}", "The cluster may still be using it."),
     Code.NOT_CONFIRMED: OwnerWords(
         "Return not confirmed",
         "The server has not confirmed that it is free, so the cluster's jobs may still run on it.",
@@ -33,8 +32,7 @@ RETURN_CODES: Final = tuple(_WORDS)
 def return_problem(health: Health) -> Problem | None:
     """Return the most urgent problem with a server's return. A late start or a lost node costs an owner nothing."""
     for problem in health.problems:
-        late_for_cluster = problem.code is Code.LATE and problem.reason in (NOT_READY_IN_TIME, NODE_LOST)
-        if problem.code in RETURN_CODES and not late_for_cluster:
+        if problem.code in RETURN_CODES and (problem.code is not Code.LATE or health.late_back):
             return problem
     return None
 

@@ -15,9 +15,14 @@ from typing import Any, Final
 from fivespot.api import ConditionType, Reason, names
 from fivespot.contract import Resolved, read_provider
 from fivespot.contract.reclaim import Reclaim, deciding, with_emergency
-from fivespot.lending.bookings import first_booking
-from fivespot.lending.deadline import Deadline
-from fivespot.lending.health import PATIENCE, Announced, Code, Health, health_of, unreported_lateness
+from fivespot.lending.health import (
+    PATIENCE,
+    Announced,
+    Code,
+    Health,
+    health_of,
+    with_missed_booking,
+)
 from fivespot.lending.kinds import MACHINES, Children, LendableKind, ScheduleId
 from fivespot.lending.pause import Pause, read_pause
 from fivespot.lending.status import Status, read_instant, text_at, value_at
@@ -209,14 +214,6 @@ def summarize(kind: LendableKind, obj: Object) -> LendingSummary:
         reclaims=tuple(with_emergency(head.annotations)),
         set_name=head.labels.get(names.LABEL_SET, "") if kind is MACHINES else "",
     )
-
-
-def with_missed_booking(health: Health, status: Status, reclaims: Sequence[Reclaim], now: datetime) -> Health:
-    """Add the lateness for a booking that was made while no manager ran, of which status knows nothing."""
-    booking = first_booking(reclaims, now) if reclaims else None
-    if booking is None or not status.has_objects or health.late:
-        return health
-    return health.with_problem(unreported_lateness(Deadline(gone_by=booking.start), now))
 
 
 def with_late_members(lendings: Sequence[LendingSummary]) -> list[LendingSummary]:

@@ -20,7 +20,7 @@ from fivespot.forecast.lending import Lending, Window, foresee, ruling_of
 from fivespot.forecast.schedules import Schedule
 from fivespot.forecast.situation import Situation, situation_of
 from fivespot.lending.controls import HOLD, Want
-from fivespot.lending.health import health_of
+from fivespot.lending.health import health_of, with_missed_booking
 from fivespot.lending.owner_words import RETURN_CODES
 from fivespot.lending.servers import server_of
 from fivespot.lending.status import Status, text_at, value_at
@@ -28,7 +28,6 @@ from fivespot.providers.references import section
 from fivespot.runtime import ConfigError
 from fivespot.runtime.objects import group_of, rfc3339
 from fivespot.schedule import Zone
-from fivespot.views.summaries import with_missed_booking
 from fivespot.views.wording import count, problem_line
 
 _ROWS: Final = 31

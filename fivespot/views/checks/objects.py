@@ -8,9 +8,9 @@ from datetime import datetime, timedelta
 from typing import Final, Protocol
 
 from fivespot.api import ConditionType
-from fivespot.contract.late import HELD_PAST_CLOSE, NODE_LOST, NOT_READY_IN_TIME
+from fivespot.contract.late import HELD_PAST_CLOSE
 from fivespot.contract.quoting import INSTANT
-from fivespot.lending.health import PATIENCE, Code, Problem, Severity, Silent, State
+from fivespot.lending.health import NOT_UP, PATIENCE, Code, Problem, Severity, Silent, State
 from fivespot.lending.kinds import MACHINES, Children, LendableKind, ScheduleId
 from fivespot.lending.status import items_at, read_instant, text_at
 from fivespot.providers.registry import SHIPPED
@@ -25,7 +25,6 @@ from .findings import Cause, CheckResult
 from .hosts import check_servers
 from .sets import check_members, check_set
 
-_NOT_UP: Final = (NOT_READY_IN_TIME, NODE_LOST)
 _LISTED: Final = 3
 _FINDINGS: Final = {
     Code.LATE: "HandbackLate",
@@ -161,7 +160,7 @@ def _machine_findings(machine: LendingSummary, obj: Object, scope: Scope) -> Ite
         yield "MachineStuck", Problem(Code.FAILED, ready.reason, message)
         problems = [each for each in problems if each.code is not Code.PENDING]
     for each in problems:
-        stuck = each.code is Code.LATE and each.reason in _NOT_UP
+        stuck = each.code is Code.LATE and each.reason in NOT_UP
         yield "MachineStuck" if stuck else _FINDINGS.get(each.code, each.code.value), each
 
 

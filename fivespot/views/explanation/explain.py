@@ -180,7 +180,8 @@ def _kept_by_other_name(evaluated: Evaluated) -> bool:
         return False
     if evaluated.holder is None or CAUSES[evaluated.plan.want].blocks_server:
         return True
-    return not summarize_machine(evaluated.holder).health.wanted
+    holder = summarize_machine(evaluated.holder).at(evaluated.snapshot.now, None).health
+    return holder.late_back or not holder.wanted
 
 
 def _health(evaluated: Evaluated) -> Health:

@@ -10,7 +10,7 @@ import msgspec
 from fivespot.contract.history import read_history
 from fivespot.contract.history_detail import read_detail
 from fivespot.lending.deadline import Deadline
-from fivespot.lending.health import Announced, Awaited, Code, Health, unreported_lateness
+from fivespot.lending.health import NOT_UP, Announced, Awaited, Code, Health, unreported_lateness
 from fivespot.lending.status import Status
 
 from .model import MachineRow, Row, RowProblem, ScheduleRow
@@ -59,12 +59,13 @@ def first_missed_deadline(status: Status, health: Health) -> datetime | None:
 
 
 def _with_unreported_lateness(row: MachineRow, now: datetime) -> MachineRow:
-    if row.late or row.due_back is None or now.timestamp() < row.due_back:
+    late_back = row.late and row.late not in NOT_UP
+    if late_back or row.due_back is None or now.timestamp() < row.due_back:
         return row
     late = unreported_lateness(Deadline(gone_by=_instant(row.due_back)), now, held=row.paused)
     if late is None:
         return row
-    others = (each for each in row.problems if each.code != Code.AT_RISK)
+    others = (each for each in row.problems if each.code not in (Code.LATE, Code.AT_RISK))
     problems = (RowProblem(late.code, late.severity.name.lower(), late.message), *others)
     return msgspec.structs.replace(
         row, problems=problems, late=late.reason, late_since=row.due_back, lateness=late.message

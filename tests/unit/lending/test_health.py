@@ -161,3 +161,18 @@ def test_a_status_is_out_of_date_once_a_report_that_it_owes_is_overdue(health, s
 def test_a_set_is_judged_by_its_counts_and_the_notes_on_its_hosts(reason, fields, state, codes):
     health = judge("Active", f"Ready=False/{reason}", hosts=2, **fields)
     assert (health.state, [each.code for each in health.problems], health.wanted) == (state, codes, "wanted" in fields)
+
+
+LENT_UNTIL_DUE = {"handbackClose": DUE.isoformat(), "handbackDeadline": DUE.isoformat(), **MACHINE}
+
+
+def test_a_lost_node_does_not_hide_a_deadline_that_passes_without_a_manager():
+    health = judge("Active", "Scheduled=True", "Late=True/NodeLost", **LENT_UNTIL_DUE)
+    assert (health.late_back, health.at(DUE + 2 * PATIENCE, None).late_back) == (False, True)
+
+
+def test_a_receipt_says_back_and_not_late_while_objects_are_left_but_not_once_it_is_wanted_again():
+    host = {"machineUID": "1", "vacatedTime": (DUE - PATIENCE).isoformat()}
+    health = judge("ShuttingDown", "Scheduled=False", host=host, **LENT_UNTIL_DUE).at(DUE + 2 * PATIENCE, None)
+    assert (health.back, health.late) == (True, False)
+    assert not judge("Pending", "Scheduled=True", host=host).back
