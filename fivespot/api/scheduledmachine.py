@@ -370,6 +370,8 @@ COLUMNS: Final = (
     Column("Late", "string", '.status.conditions[?(@.type=="Late")].reason'),
     Column("Launchable", "string", '.status.conditions[?(@.type=="Launchable")].status', priority=1),
     Column("Message", "string", ".status.message", priority=1),
+    Column("NotConfirmed", "string", ".status.unconfirmedHandbacks[0].reason"),
+    Column("FreeSince", "string", ".status.host.vacatedTime", priority=1),
 )
 
 

@@ -172,6 +172,8 @@ class ScheduledMachineSetStatus(ApiModel):
     """Hosts whose server another ScheduledMachine still has, or has taken back."""
     late: int | None = None
     """Hosts with condition Late, also those that are being removed."""
+    not_confirmed: int | None = None
+    """Hosts with a hand-back that is not confirmed. Absent if there is none."""
     outdated: int | None = None
     """Hosts whose ScheduledMachine or running Machine differs from what the set says."""
     not_launchable: int | None = None
@@ -208,6 +210,7 @@ COLUMNS: Final = (
     Column("Removing", "integer", ".status.removing", priority=1),
     Column("ScheduleName", "string", ".spec.template.spec.schedule.name"),
     Column("Message", "string", ".status.message", priority=1),
+    Column("NotConfirmed", "integer", ".status.notConfirmed"),
 )
 
 

@@ -28,7 +28,7 @@ from fivespot.lending.pause import Pause, read_pause
 from fivespot.lending.status import Status, read_instant, text_at, value_at
 from fivespot.runtime import Key, Object
 from fivespot.runtime.objects import group_of, rfc3339
-from fivespot.views.wording import problem_line, verdict_word
+from fivespot.views.wording import problem_line, receipt_line, verdict_word
 
 _WARNINGS: Final = (
     "SpecWarnings",
@@ -163,6 +163,10 @@ class LendingSummary:
 
     @property
     def headline(self) -> str:
+        """The state in one line."""
+        return "; ".join(filter(None, (receipt_line(self.health), self._report())))
+
+    def _report(self) -> str:
         """What needs attention and who took it back, else what keeps it as it is, else the controller's message."""
         message = self.status.message
         if self.health.server_in_use and self.health.settled:
@@ -243,7 +247,8 @@ def health_json(health: Health) -> dict[str, Any]:
         }
         for each in health.problems
     ]
-    return {"state": health.state.value, "problems": problems}
+    receipt = {} if health.vacated is None else {"vacated": rfc3339(health.vacated)}
+    return {"state": health.state.value, "problems": problems, **receipt}
 
 
 @dataclass(frozen=True, slots=True)

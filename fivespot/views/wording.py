@@ -7,7 +7,11 @@ from collections.abc import Iterable, Sequence
 from typing import Final
 
 from fivespot.api.names import ProviderReason
-from fivespot.lending.health import Code, Problem
+from fivespot.contract import clean
+from fivespot.lending.health import Code, Health, Problem
+from fivespot.lending.host_status import UnconfirmedHandback
+from fivespot.lending.servers import read_server
+from fivespot.runtime.objects import rfc3339
 
 _FROZEN: Final = "frozen"
 _DIGITS: Final = re.compile(r"([0-9]{1,64})")
@@ -49,6 +53,17 @@ def problem_phrase(code: Code) -> str:
 
 def problem_line(problem: Problem) -> str:
     return ": ".join(filter(None, (problem_word(problem.code), problem.message)))
+
+
+def receipt_line(health: Health) -> str:
+    """Say since when a guard has confirmed that the server is free; "" unless that is why it is known to be back."""
+    return f"confirmed free at {rfc3339(health.vacated)}" if health.back and health.vacated is not None else ""
+
+
+def server_of_handback(handback: UnconfirmedHandback) -> str:
+    """Name the server that a Machine had. After an edit, or with a pool, the spec does not tell."""
+    name = str(read_server(handback.server) or clean(handback.provider_id, 256))
+    return f"server {name}" if name else "its server"
 
 
 def count(number: int, noun: str) -> str:

@@ -20,7 +20,7 @@ from fivespot.views.summaries import (
     summarize_cluster_machine,
     summarize_schedule,
 )
-from fivespot.views.wording import listed, problem_word
+from fivespot.views.wording import listed, problem_word, receipt_line
 
 
 class Board:
@@ -87,6 +87,8 @@ class Board:
             # The line about the phase has said the problem that gives Ready its reason.
             if (each.code, each.reason) not in known and each.reason != status.reason:
                 say(problem_word(each.code) or status.phase, each.reason, each.message)
+        if (receipt := receipt_line(new.health)) and (old is None or receipt_line(old.health) != receipt):
+            say(receipt)
         if new.taken_back and (old is None or old.taken_back != new.taken_back):
             say(new.taken_back)
         if new.paused != (old is not None and old.paused):

@@ -91,6 +91,7 @@ def _counts(snapshot: Snapshot, census: _Census) -> dict[str, int]:
     # An unlisted member with the name of a host belongs to another Cluster, and makes room for a new one.
     replaced = sum(member.name in snapshot.hosts for member in census.unlisted)
     not_created = sum(step.action is Action.CREATE for step, _ in census.failed)
+    not_confirmed = sum(member.health.not_confirmed for member in snapshot.members.values())
     return {
         "hosts": len(snapshot.hosts),
         "wanted": sum(member.wanted for member in members),
@@ -101,6 +102,7 @@ def _counts(snapshot: Snapshot, census: _Census) -> dict[str, int]:
         "outdated": sum(_outdated(host, member) for host, member in census.listed) + replaced,
         "notLaunchable": sum(not member.launchable for member in members) + not_created,
         "removing": len(census.unlisted) - replaced,
+        **({"notConfirmed": not_confirmed} if not_confirmed else {}),
     }
 
 
@@ -151,7 +153,7 @@ def _trouble(snapshot: Snapshot, census: _Census) -> list[dict[str, str]]:
     troubled = [
         (member.name, member.trouble)
         for member in sorted(snapshot.members.values(), key=_urgency)
-        if member.trouble and (snapshot.lists(member) or not member.down)
+        if member.trouble and (snapshot.lists(member) or not member.down or member.health.not_confirmed)
     ]
     notes: dict[str, Note] = {}
     for name, note in (*refused, *troubled, *census.blocked, *_remarks(snapshot, census.listed, census.kept)):
@@ -209,6 +211,7 @@ def _remarks(snapshot: Snapshot, listed: list[tuple[Host, Member]], kept: list[M
 def _message(counts: Mapping[str, int], *, unwanted: int) -> str:
     words = {
         "late": "late",
+        "notConfirmed": "not confirmed",
         "notLaunchable": "not launchable",
         "waiting": "waiting for a turn",
         "blocked": "blocked",
@@ -219,4 +222,4 @@ def _message(counts: Mapping[str, int], *, unwanted: int) -> str:
     hosts = counts["hosts"]
     parts = [f"{counts['ready']} of {wanted} ready" if wanted else f"0 of {hosts} wanted"]
     parts += [f"{unwanted} not wanted"] if wanted and unwanted else []
-    return ", ".join(parts + [f"{counts[field]} {text}" for field, text in words.items() if counts[field]])
+    return ", ".join(parts + [f"{counts[field]} {text}" for field, text in words.items() if counts.get(field)])

@@ -22,7 +22,7 @@ from fivespot.views.explanation.live import Unread
 from fivespot.views.explanation.remedies import remedies
 from fivespot.views.explanation.verdict import Remedy, Settled
 from fivespot.views.summaries import summarize_machine
-from fivespot.views.wording import problem_phrase, verdict_word
+from fivespot.views.wording import problem_phrase, receipt_line, verdict_word
 
 _TEXT: Final = 2048
 """Bytes of the longest text that is shown; a status message may have half of it."""
@@ -127,6 +127,8 @@ def explain(evaluated: Evaluated) -> Explanation:
     machine = snapshot.machine
     late = _late(evaluated, health)
     headline = clean(_headline(evaluated, None if doubt else health, message), _TEXT)
+    if receipt := receipt_line(health):
+        headline = f"{headline}; {receipt}"
     return Explanation(
         machine=f"{snapshot.head.namespace}/{snapshot.head.name}",
         settled=settled,
@@ -245,7 +247,7 @@ def _unsettled_phrase(evaluated: Evaluated, message: str) -> str:
     plan = evaluated.plan
     resolution = snapshot.world.resolution
     wanted = "down" if plan.want.down else "up"
-    if plan.want in (Want.RECLAIMED, Want.TAKEN_BACK, Want.BOOKED):
+    if plan.want in (Want.RECLAIMED, Want.TAKEN_BACK, Want.BOOKED, Want.STOPPED_ON_HOST):
         wanted = f"{wanted} ({evaluated.status.condition(ConditionType.SCHEDULED).message})"
     if plan.stalled:
         return f"is stuck on the way {wanted}: {message}"
@@ -357,6 +359,7 @@ def _also(status: Status) -> Iterator[Statement]:
     seen = {status.message}
     for type_, news in (
         (ConditionType.PAUSED, ("True",)),
+        (ConditionType.HOST_VACATED, ("True", "False", "Unknown")),
         (ConditionType.LAUNCHABLE, ("False", "Unknown")),
         (ConditionType.CALENDAR_ENDING, ("True",)),
         (ConditionType.UP_TO_DATE, ("False", "Unknown")),

@@ -26,6 +26,7 @@ from fivespot.runtime.objects import rfc3339
 from fivespot.views.explanation.judge import Evaluated
 from fivespot.views.explanation.live import Unread
 from fivespot.views.explanation.verdict import Remedy
+from fivespot.views.wording import server_of_handback
 
 _CLUSTERS: Final = "clusters.cluster.x-k8s.io"
 _MACHINES: Final = "machines.cluster.x-k8s.io"
@@ -43,6 +44,7 @@ def remedies(evaluated: Evaluated) -> Iterator[Remedy]:
     yield from _rights(evaluated)
     if evaluated.holder is not None:
         yield Remedy("ExplainMachine", "to see when its server comes back", f"fivespot why {evaluated.holder.key}")
+    yield from _confirmations(evaluated)
     yield from _decisions(evaluated)
     yield from _pauses(evaluated)
     yield from _stop(evaluated)
@@ -64,6 +66,17 @@ def _rights(evaluated: Evaluated) -> Iterator[Remedy]:
     for unread in evaluated.unread:
         if unread.denied and not unread.instead:
             yield Remedy("CheckOwnRight", f"you may not read {unread.resource} {unread.key}", right_to_read(unread))
+
+
+def _confirmations(evaluated: Evaluated) -> Iterator[Remedy]:
+    head = evaluated.snapshot.head
+    for handback in evaluated.reported.unconfirmed:
+        check = "run fivespot-host status" if handback.reason == Reason.NO_RECEIPT else "look with ps"
+        yield Remedy(
+            "ConfirmHandback",
+            f"{check} on {server_of_handback(handback)}; once no kubelet and no Pod of the cluster runs there",
+            f"fivespot confirm {head.namespace}/{head.name} --uid {handback.machine_uid}",
+        )
 
 
 def _decisions(evaluated: Evaluated) -> Iterator[Remedy]:

@@ -17,7 +17,8 @@ class Settled(StrEnum):
 
     @classmethod
     def of(cls, health: Health) -> Settled:
-        return cls.AS_WANTED if health.as_wanted else cls.NOT_AS_WANTED
+        # A hand-back that is not confirmed is only a warning, but nobody knows that the server is as wanted.
+        return cls.AS_WANTED if health.as_wanted and not health.not_confirmed else cls.NOT_AS_WANTED
 
 
 @dataclass(frozen=True, slots=True)
