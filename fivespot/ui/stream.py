@@ -15,6 +15,7 @@ from typing import Any, Final, NamedTuple
 import msgspec
 from aiohttp import web
 
+from fivespot.lending.owner_words import RETURN_CODES, owner_words
 from fivespot.runtime import Clock, Key
 from fivespot.runtime.telemetry.events import EVENTS
 from fivespot.views.rows import Removed
@@ -27,6 +28,9 @@ from .viewers import Denied, Viewer, Viewers, covers
 
 Send = Callable[[bytes], Awaitable[None]]
 """Sends a part of the body, and waits while the peer is behind."""
+
+OWNER_WORDS: Final = {code.value: owner_words(code, "{due}")._asdict() for code in RETURN_CODES}
+"""The page puts the deadline in, because only it knows the viewer's time zone."""
 
 _HEARTBEAT: Final = 5.0
 """Seconds without a change after which an empty update moves the page's clock."""
@@ -132,6 +136,7 @@ class ViewerStream:
             "viewer": {"user": viewer.user, "groups": viewer.groups, "actions": self._actions},
             "signedIn": viewer.reviewed,
             "notices": list(self._sources.notices()),
+            "words": OWNER_WORDS,
             "gaps": list(self._sources.gaps),
             "detail": detail if detail != self._shown else None,
         }

@@ -16,6 +16,7 @@ from fivespot.runtime import Client
 from fivespot.ui.feed import Feed, Scope
 from fivespot.ui.machine_forecasts import MachineForecasts
 from fivespot.ui.outlook import outlook
+from fivespot.ui.stream import OWNER_WORDS
 from fivespot.views.rows import read_lending, row_at, schedule_row
 from support.ui_fleet import HOURS
 
@@ -26,10 +27,10 @@ const { assess, link } = await import(`${folder}/model.js`);
 const { segments } = await import(`${folder}/segments.js`);
 const { standing } = await import(`${folder}/standing.js`);
 const { zoneOf } = await import(`${folder}/time.js`);
-const { rows, id, now } = JSON.parse(given);
+const { rows, id, now, words } = JSON.parse(given);
 assess(link(new Map(Object.entries(rows))), now);
 const planned = segments(rows[id], now, []).filter((each) => each.planned && each.look !== "unknown");
-const told = standing(rows[id], { zone: zoneOf("UTC"), now });
+const told = standing(rows[id], { zone: zoneOf("UTC"), now, words });
 console.log(JSON.stringify({ change: rows[id].change, planned, standing: told }));
 """
 
@@ -54,6 +55,8 @@ async def page_rows(client: Client, namespace: str) -> dict[str, Any]:
 async def shown(client: Client, namespace: str, name: str) -> dict[str, Any]:
     """Return a machine's next ``change``, its ``planned`` segments, and its ``standing`` on the owners' page."""
     rows = await page_rows(client, namespace)
-    given = json.dumps({"rows": rows, "id": f"{namespace}/{name}", "now": client.clock.now().timestamp()})
+    given = json.dumps(
+        {"rows": rows, "id": f"{namespace}/{name}", "now": client.clock.now().timestamp(), "words": OWNER_WORDS}
+    )
     command = [str(_NODE), "--input-type=module", "-e", _SCRIPT, str(files("fivespot.ui") / "static"), given]
     return json.loads(subprocess.check_output(command))  # noqa: ASYNC221

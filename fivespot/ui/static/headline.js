@@ -1,6 +1,7 @@
 // The question of the hour: how many are lent while a schedule is open, and how many are back once it closes. Pure.
 
 import { number } from "./dom.js";
+import { hasProblem } from "./problems.js";
 
 /** Whether most of the machines that are left to their schedule are wanted. One straggler does not turn the question. */
 function isLending(machines) {
@@ -9,7 +10,7 @@ function isLending(machines) {
   return wanted > 0 && 2 * wanted >= following.length;
 }
 
-/** The answers for some machines, {word, n, of, late}: one, or two where schedules differ, the larger first. */
+/** The answers for some machines, {word, n, of, late, unconfirmed}: one, or two where schedules differ, the larger first. */
 export function answers(machines) {
   const sides = Map.groupBy(machines, ({ parent }) => parent);
   const asked = { lent: [], back: [] };
@@ -18,12 +19,16 @@ export function answers(machines) {
     .map(([word, groups]) => {
       const all = groups.flat();
       const count = (field) => all.filter((machine) => machine[field]).length;
-      return { word, n: count(word), of: all.length, late: count("late") };
+      const unconfirmed = all.filter((machine) => hasProblem(machine, "NotConfirmed")).length;
+      return { word, n: count(word), of: all.length, late: count("late"), unconfirmed };
     })
     .filter(({ of }) => of)
     .sort((a, b) => b.of - a.of);
 }
 
 /** An answer without its first number, as in " of 400 back, 2 late". */
-export const rest = ({ word, of, late }) => ` of ${number(of)} ${word}${late ? `, ${number(late)} late` : ""}`;
+export const rest = ({ word, of, late, unconfirmed }) =>
+  [` of ${number(of)} ${word}`, late && `${number(late)} late`, unconfirmed && `${number(unconfirmed)} not confirmed`]
+    .filter(Boolean)
+    .join(", ");
 export const inWords = (answer) => number(answer.n) + rest(answer);

@@ -80,7 +80,7 @@ function renderSide({ now, gaps, viewer, signedIn }) {
   if (!arrived && signedIn && own.length && !location.search) navigate("?view=mine", { replace: true });
   arrived = true;
   const chosen = route();
-  const view = { now, zone: zoneOf(chosen.zone || LOCAL_ZONE), gaps };
+  const view = { now, zone: zoneOf(chosen.zone || LOCAL_ZONE), gaps, words: stream.head.words };
   const mine = chosen.view === "mine";
   $("app").hidden = $("zone").hidden = mine;
   $("owner").hidden = !mine;

@@ -7,7 +7,7 @@ const span = (start, end, state, label = LABELS[state], look = state) => ({ star
 const MARKS = {
   starting: { m: ["Never came up", "late"] },
   up: { i: ["Lent, but interrupted"] },
-  draining: { u: ["Not seen back"] },
+  draining: { u: ["Not seen back"], n: ["Hand-back not confirmed", "late"] },
 };
 const derived = new WeakMap();
 

@@ -13,6 +13,7 @@ const KINDS = new Map([
   ["OutOfDate", { kind: "stale" }],
   ["NoVerdict", { kind: "unresolved" }],
   ["NotLaunchable", { kind: "unlaunchable" }],
+  ["NotConfirmed", { kind: "warning", label: "Not confirmed" }],
   ["HandbackAtRisk", { kind: "warning", label: "Will be late" }],
   ["Held", { kind: "held" }],
 ]);
@@ -21,6 +22,7 @@ const urgency = (problem) => (problem ? PROBLEMS.indexOf(problem.kind) : PROBLEM
 export const rank = (row) => urgency(row?.problem);
 export const troubleFirst = (rows) => rows.toSorted((a, b) => rank(a) - rank(b));
 export const problemOf = (row, kind) => row.troubles.find((each) => each.kind === kind);
+export const hasProblem = ({ problems = [] }, code) => problems.some((each) => each.code === code);
 
 /** The value of `problem` in an address for a kind. In addresses that people have kept, `held` stands for two kinds. */
 export const filterFor = (kind) => (kind === "held" ? "hold" : kind);

@@ -57,7 +57,7 @@ function machineFuture(machine, now) {
     const why = hasVerdict(machine.parent) ? "not computed yet" : beyond;
     return [unknownFrom(now, machine.held ? "the last verdict is held" : why), ...reported];
   }
-  const possible = ({ start }) => canStart(machine) || (start <= now && !machine.back);
+  const possible = ({ start }) => canStart(machine) || (start <= now && !machine.back && machine.state !== "down");
   const lendings = machine.future.coming.filter(possible).flatMap((each) => lendingSegments(machine, each, end, now));
   const staysDown = machine.cause && !machine.future.released;
   return [...(staysDown ? [] : [unknownFrom(end, beyond)]), ...reported, ...lendings];

@@ -1,7 +1,7 @@
 // What an owner is told of a server, and the times that their choices stand for. Pure.
 
 import { isForeseen, isFrozen, reclaimsAhead } from "./model.js";
-import { problemOf } from "./problems.js";
+import { hasProblem, problemOf } from "./problems.js";
 import { foresight } from "./segments.js";
 import { DAY, HOUR } from "./time.js";
 
@@ -43,7 +43,7 @@ const openTimes = (server, now) => enabledNames(server, now).flatMap(({ parent }
 
 /** Whether the people who run the cluster keep a name from being lent, with no end. */
 const isTurnedOff = (name) =>
-  name.disabled || isFrozen(name) || Boolean(name.cause && !["Reclaimed", "Booked"].includes(name.cause));
+  name.disabled || isFrozen(name) || Boolean(name.cause && !["Reclaimed", "Booked", "StoppedOnHost"].includes(name.cause));
 
 /** The coming times in which a server may be lent, and how far they are known. */
 function coming(server, now) {
@@ -79,22 +79,39 @@ function nextLending(server, { zone, now }) {
   return `It will be lent again ${zone.plainly(Math.min(...changes.map(({ at }) => at)), now, "at")}.`;
 }
 
+/** The {title, note} for a problem with the return, in the words of lending/owner_words.py. */
+function told(code, { words }, due) {
+  const { title, note } = words[code];
+  return { title: title.replace("{due}", due), note: note.replace("{due}", due) };
+}
+
+/** What the server itself has said, as sentences that go before others; "" without a receipt. */
+function receipt({ vacated, state }, { zone, now }) {
+  if (!vacated) return "";
+  const cleanUp = state === "down" ? "" : "The cluster has yet to clean it up. ";
+  return `The server confirmed that it was free ${zone.plainly(vacated, now, "at")}. ${cleanUp}`;
+}
+
 /** The state of a server in plain words: {tone, title, note, urgency}. */
 export function standing(owned, view) {
   const { zone, now } = view;
   const server = holder(owned, now);
-  const due = server.back ? null : dueBack(server, now);
+  const unconfirmed = namesOf(owned, now).some((name) => hasProblem(name, "NotConfirmed"));
+  const due = server.back || (unconfirmed && server.state === "down") ? null : dueBack(server, now);
   if (due?.promised ? due.at < now : server.late && !server.wanted && !server.back) {
-    const at = zone.plainly(due?.promised ? due.at : server.late_since, now, "at");
-    return { tone: "late", title: `Was due back ${at}`, note: `The cluster still has it. ${ASK}`, urgency: 0 };
+    const at = zone.plainly(due?.promised ? due.at : server.late_since, now, "start");
+    return { tone: "late", ...told("Late", view, at), urgency: 0 };
   }
   if (server.state === "unknown" || problemOf(server, "stale")) {
     return { tone: "off", title: "Not known", note: `The cluster does not report on it. ${ASK}`, urgency: 1 };
   }
-  if (server.back) return { tone: "up", title: "Yours", note: nextLending(owned, view), urgency: 2 };
+  if (unconfirmed && !server.lent) return { tone: "late", ...told("NotConfirmed", view), urgency: 0 };
+  if (server.back) {
+    return { tone: "up", title: "Yours", note: receipt(server, view) + nextLending(owned, view), urgency: 2 };
+  }
   const when = due?.at > now && !server.paused && `${due.promised ? "" : "about "}${zone.plainly(due.at, now)}`;
-  if (when && (server.state === "error" || server.problems?.some(({ code }) => code === "HandbackAtRisk"))) {
-    return { tone: "grace", title: "Lent", note: `It should be back by ${when}, but may be late. ${ASK}`, urgency: 1 };
+  if (when && (server.state === "error" || hasProblem(server, "HandbackAtRisk"))) {
+    return { tone: "grace", ...told("HandbackAtRisk", view, when), urgency: 1 };
   }
   if (!server.wanted && !server.paused) {
     const note = when ? `It will be yours by ${when}.` : "It is being cleaned up.";

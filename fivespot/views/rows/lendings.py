@@ -37,6 +37,7 @@ _LABELS: Final[dict[str, str]] = {
     Want.DISABLED: "Disabled",
     Want.CLUSTER_DELETING: "Cluster deleting",
     Want.TAKEN_BACK: "Taken back",
+    Want.STOPPED_ON_HOST: "Stopped on the host",
 }
 """For the causes whose code does not read well."""
 _ANY_CLOSE: Final = datetime(2000, 1, 1, tzinfo=UTC)
@@ -149,6 +150,7 @@ def _state_fields(head: Head, status: Status, health: Health) -> dict[str, Any]:
         "wanted": health.wanted,
         "lent": health.lent,
         "back": health.back,
+        "vacated": stamp(health.vacated),
         "ready": status.ready,
         "cleanup": stamp(status.next_cleanup),
         "verdict": health.awaited.verdict,
@@ -196,6 +198,8 @@ def _reclaim_fields(situation: Situation, status: Status, now: datetime) -> dict
 
 
 def _due_back(situation: Situation, status: Status, health: Health, now: datetime) -> datetime | None:
+    if health.vacated is not None:
+        return None
     booking = first_booking(situation.own.reclaims, now) if situation.own.reclaims and status.has_objects else None
     if booking is None or booking.start is None:
         return health.deadline.gone_by

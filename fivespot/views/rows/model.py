@@ -77,6 +77,7 @@ class MachineRow(_Row, frozen=True, tag="machine"):
     :param overdue_since: the first deadline that the present Machine missed, if its schedule has opened since.
     :param due_back: the deadline of what is lent now, also for a booking that no controller has reported yet.
     :param shutdown_end: when the grace period or drain that is under way ends with the machine gone, at the longest.
+    :param vacated: when the server was free, by its guard's receipt.
     :param forecast: the id of its :class:`RowForecast`.
     :param seen: what no status keeps, as far as this process saw it; the feed sets it.
     """
@@ -125,6 +126,7 @@ class MachineRow(_Row, frozen=True, tag="machine"):
     overdue_since: int | None = None
     due_back: int | None = None
     shutdown_end: int | None = None
+    vacated: int | None = None
     forecast: str = ""
     past: msgspec.Raw = NO_PAST
     seen: tuple[tuple[int, str], ...] = ()
