@@ -19,7 +19,7 @@ from fivespot.views.wording import count
 
 from .rows import Report, Row, failed_returns, failed_starts
 
-_OCCASIONAL: Final = ("MISSED STARTS", "INTERRUPTED", "NOT SEEN BACK")
+_OCCASIONAL: Final = ("MISSED STARTS", "INTERRUPTED", "NOT CONFIRMED", "NOT SEEN BACK")
 """Columns that the table has only where they count something."""
 _MONTH: Final = (
     "jan(?:uary)?|feb(?:ruary)?|mar(?:ch)?|apr(?:il)?|may|june?|july?|aug(?:ust)?|sep(?:t|tember)?|oct(?:ober)?"
@@ -87,6 +87,8 @@ def faults(row: Row) -> str:
     parts = []
     if totals.late_handbacks:
         parts.append(f"{totals.late_handbacks} late back" + f" ({_minutes_late(row)} min)" * bool(totals.measured_late))
+    if totals.unconfirmed_handbacks:
+        parts.append(f"{totals.unconfirmed_handbacks} not confirmed")
     if totals.unseen_handbacks:
         parts.append(f"{totals.unseen_handbacks} not seen back")
     if row.never_up:
@@ -140,6 +142,7 @@ def _cells(row: Row, zone: Zone) -> dict[str, str]:
         "INTERRUPTED": str(totals.interrupted_stays),
         "LATE BACK": str(totals.late_handbacks),
         "MINUTES LATE": _minutes_late(row),
+        "NOT CONFIRMED": str(totals.unconfirmed_handbacks),
         "NOT SEEN BACK": str(totals.unseen_handbacks),
         "BACK ON TIME": back_on_time(row),
         "LEAD TIME": _advice(row.lead_time),
@@ -178,4 +181,5 @@ def _values(row: Row) -> dict[str, object]:
         "missedStarts": totals.missed_starts,
         "interruptedStays": totals.interrupted_stays,
         "unseenHandbacks": totals.unseen_handbacks,
+        "unconfirmedHandbacks": totals.unconfirmed_handbacks,
     }

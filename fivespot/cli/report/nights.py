@@ -31,7 +31,15 @@ class Outcome(IntEnum):
     NOT_SEEN_BACK = 4
     INTERRUPTED = 5
     NEVER_UP = 6
-    LATE_BACK = 7
+    NOT_CONFIRMED = 7
+    LATE_BACK = 8
+
+
+_FAILED_RETURNS: Final = {
+    Return.UNSEEN: Outcome.NOT_SEEN_BACK,
+    Return.NOT_CONFIRMED: Outcome.NOT_CONFIRMED,
+    Return.LATE: Outcome.LATE_BACK,
+}
 
 
 class Night(NamedTuple):
@@ -80,10 +88,8 @@ def _events(report: Report, lent: Lent, first: date, last: date) -> Iterator[tup
         yield begins, Night(Outcome.NEVER_UP)
     if lent.stay is Stay.INTERRUPTED and counts(lent.wanted):
         yield begins, Night(Outcome.INTERRUPTED)
-    if lent.handback is Return.UNSEEN and lent.back is not None and counts(lent.back):
-        yield night_before(lent.back), Night(Outcome.NOT_SEEN_BACK)
-    if lent.handback is Return.LATE and lent.back is not None and counts(lent.back):
-        yield night_before(lent.back), Night(Outcome.LATE_BACK, lent.late_seconds or 0)
+    if lent.handback in _FAILED_RETURNS and lent.back is not None and counts(lent.back):
+        yield night_before(lent.back), Night(_FAILED_RETURNS[lent.handback], lent.late_seconds or 0)
 
 
 def _span(report: Report) -> tuple[date, date]:

@@ -32,6 +32,7 @@ _LATE: Final = (
 _OTHERS: Final = {
     Outcome.LENT: ("#bfe0d2", "lent, on time"),
     Outcome.LATE_START: ("#f3cf6b", "up late"),
+    Outcome.NOT_CONFIRMED: ("#c257b8", "not confirmed"),
     Outcome.NOT_SEEN_BACK: ("#8d979c", "not seen back"),
     Outcome.INTERRUPTED: ("#9cc3ec", "interrupted"),
     Outcome.NEVER_UP: ("#5d5fa8", "never came up"),

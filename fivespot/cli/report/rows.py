@@ -75,8 +75,8 @@ class Row:
 
     @property
     def on_time(self) -> float | None:
-        """The share of all hand-backs that were not late, also of machines that never came up; None without any."""
-        return _share_without(self.totals.late_handbacks, self.totals.handbacks)
+        """The share of all hand-backs that were neither late nor unconfirmed, also of machines that never came up."""
+        return _share_without(self.totals.late_handbacks + self.totals.unconfirmed_handbacks, self.totals.handbacks)
 
     @property
     def up_on_time(self) -> float | None:

@@ -60,6 +60,7 @@ def test_a_month_is_added_up_with_the_margins_that_would_have_been_enough() -> N
         "missedStarts": 0,
         "interruptedStays": 0,
         "unseenHandbacks": 0,
+        "unconfirmedHandbacks": 0,
     }
     assert (days["withoutRecord"], days["since"], days["onTime"]) == (1, None, None)
 
