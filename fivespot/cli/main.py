@@ -33,6 +33,7 @@ _SECTIONS = {
         "hold": "Keep machines as they are, for a time.",
         "release": "End holds, so that the schedule decides again.",
         "override": "Switch a schedule on or off by hand, for a time.",
+        "confirm": "Confirm that a server is free after its hand-back.",
         "report": "Show the hours lent, and how often machines were late.",
     },
     "Set-up": {
@@ -43,6 +44,7 @@ _SECTIONS = {
         "exchanges": "List the exchange calendars that come with fivespot.",
         "crds": "Write the CustomResourceDefinitions.",
         "rbac": "Write ClusterRoles without wildcards, from what a cluster serves.",
+        "unhook": "Remove fivespot's hooks from Machines, for a roll-back.",
         "manager": "Run controllers against a cluster.",
         "agent": "Ask for this host back when its owner's programs run.",
         "completion": "Print the completion script of a shell.",

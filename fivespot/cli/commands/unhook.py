@@ -1,0 +1,26 @@
+"""``fivespot unhook``: its flags and help."""
+
+from __future__ import annotations
+
+from typing import Any
+
+import click
+
+from .shared import all_namespaces_option, cluster_options
+
+
+@click.command()
+@all_namespaces_option
+@cluster_options
+def unhook(**given: Any) -> None:
+    """Remove fivespot's hooks from Machines, for a roll-back or an uninstall.
+
+    A guarded Machine that is being deleted has a hook until its server confirms that it is free. Cluster API waits
+    for a hook for ever, and a manager older than 0.5.0 does not remove it. The hooks of others stay. It needs list and
+    patch on Machines, and can be repeated.
+
+    Exit codes: 0 no hook is left, 1 one could not be removed, 2 the cluster cannot be used.
+    """
+    from fivespot.cli.unhook import unhook as run
+
+    run(**given)
