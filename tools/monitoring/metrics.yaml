@@ -232,6 +232,20 @@ Lending:
         summary: A machine is held past the close of its schedule.
         description: ScheduledMachine {{ $labels.namespace }}/{{ $labels.name }} is kept by a hold, a pause or a stop.
 
+  - name: fivespot_machine_not_confirmed
+    type: gauge
+    labels: [namespace, name, reason]
+    leader: true
+    meaning: 1 for each ScheduledMachine with `HostVacated=Unknown`; the series exists only for that time.
+    panels:
+      - {title: Hand-backs that are not confirmed, style: stack, queries: {"{{namespace}}/{{name}}: {{reason}}": $metric}}
+    alerts:
+      - name: FivespotHandbackNotConfirmed
+        expr: max by (job, namespace, name) (label_replace(max_over_time($metric[2m]), $own_namespace))
+        severity: warning
+        summary: A server is not confirmed to be back.
+        description: The cluster's jobs may still run on the server of ScheduledMachine {{ $labels.namespace }}/{{ $labels.name }}.
+
   - name: fivespot_capacity_late
     type: gauge
     labels: [namespace, name, reason]
@@ -278,6 +292,11 @@ Lending:
     labels: [namespace]
     meaning: Hand-backs that have ended or are late.
 
+  - name: fivespot_machine_unconfirmed_handbacks_total
+    type: counter
+    labels: [namespace]
+    meaning: Hand-backs that were not late, and not confirmed.
+
   - name: fivespot_machine_late_handbacks_total
     type: counter
     labels: [namespace]
@@ -287,11 +306,11 @@ Lending:
         style: number
         unit: percentunit
         queries:
-          share: 1 - sum(increase($metric[30d])) / (sum(increase(fivespot_machine_handbacks_total[30d])) > 0)
+          share: 1 - (sum(increase($metric[30d])) + (sum(increase(fivespot_machine_unconfirmed_handbacks_total[30d])) or vector(0))) / (sum(increase(fivespot_machine_handbacks_total[30d])) > 0)
       - title: Share on time, last day
         unit: percentunit
         queries:
-          hand-backs: 1 - sum(increase($metric[1d])) / (sum(increase(fivespot_machine_handbacks_total[1d])) > 0)
+          hand-backs: 1 - (sum(increase($metric[1d])) + (sum(increase(fivespot_machine_unconfirmed_handbacks_total[1d])) or vector(0))) / (sum(increase(fivespot_machine_handbacks_total[1d])) > 0)
 
 Schedules:
   - name: fivespot_spot_schedule_transitions_total

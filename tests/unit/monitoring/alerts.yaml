@@ -82,6 +82,13 @@
   fires: {5: "ScheduledMachine team/stuck should be gone and is not."}
   labels: {job: fivespot, namespace: team, name: stuck}
 
+- alert: FivespotHandbackNotConfirmed
+  series:
+    fivespot_machine_not_confirmed{namespace="team",name="silent",reason="NoReceipt"}: _x5 1x10 stale
+  quiet: [4, 19]
+  fires: {5: "The cluster's jobs may still run on the server of ScheduledMachine team/silent."}
+  labels: {job: fivespot, namespace: team, name: silent}
+
 - alert: FivespotMachineHeldPastClose
   series: *late
   quiet: [4, 19]

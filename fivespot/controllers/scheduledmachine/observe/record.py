@@ -54,6 +54,7 @@ class Record:
     :ivar unlaunchable: the reason why the next opening would not work.
     :ivar counted: the history that the counters include, while a write of a later one may have taken effect unseen.
     :ivar late: the reason for which the machine is late.
+    :ivar not_confirmed: the reason for which a hand-back is not confirmed.
     :ivar unprotected: the reason for which a lent host lacks the emergency reclaim that it asks for.
     """
 
@@ -79,6 +80,7 @@ class Record:
     unresolved: tuple[str, str] | None = None
     unlaunchable: str = ""
     late: str = ""
+    not_confirmed: str = ""
     unprotected: str = ""
     transition: Transition | None = None
     counted: object = None

@@ -2,10 +2,12 @@
 
 from __future__ import annotations
 
+from collections import Counter
 from collections.abc import Mapping
 from typing import Any, Final
 
 from fivespot.api import Reason
+from fivespot.contract.history import read_history
 from fivespot.contract.history_update import Facts, added, advance
 from fivespot.contract.late import late_reason
 from fivespot.runtime import Metrics
@@ -68,6 +70,9 @@ class HistoryCounters:
             metrics.counter("fivespot_machine_handbacks_total", "Hand-backs that have ended or are late.", labels),
             metrics.counter("fivespot_machine_late_handbacks_total", "Hand-backs that were late.", labels),
         )
+        self._unconfirmed = metrics.counter(
+            "fivespot_machine_unconfirmed_handbacks_total", "Hand-backs that were not late, and not confirmed.", labels
+        )
         self._exported: set[str] = set()
 
     def stored(self, record: Record, snapshot: Snapshot, status: Mapping[str, Any]) -> None:
@@ -76,7 +81,7 @@ class HistoryCounters:
         if namespace not in self._exported:
             # Exported as 0 beforehand, or increase() would miss the first count after a restart.
             self._exported.add(namespace)
-            for family in self._families:
+            for family in (*self._families, self._unconfirmed):
                 family.child(namespace)
         before = record.counted
         record.counted = None
@@ -90,6 +95,10 @@ class HistoryCounters:
             for family, amount in zip(self._families, added(before, after), strict=False):
                 if amount:
                     family.child(namespace).inc(amount)
+            if "unconfirmedHandbacks" in status:
+                self._unconfirmed.child(namespace).inc(
+                    (_unconfirmed_by_month(after) - _unconfirmed_by_month(before)).total()
+                )
 
     def in_doubt(self, record: Record, snapshot: Snapshot) -> None:
         """Note a write that failed and may have taken effect: the next status that is read or written tells."""
@@ -99,5 +108,11 @@ class HistoryCounters:
     def forget(self, namespace: str) -> None:
         """Remove the series of a namespace without machines."""
         self._exported.discard(namespace)
-        for family in self._families:
+        for family in (*self._families, self._unconfirmed):
             family.remove_matching(namespace)
+
+
+def _unconfirmed_by_month(stored: object) -> Counter[str]:
+    history = read_history(stored)
+    months = {} if history is None else history.totals(history.updated)
+    return Counter({month: totals.unconfirmed_handbacks for month, totals in months.items()})

@@ -10,6 +10,7 @@ from fivespot.api import ConditionType
 from fivespot.contract import PROVIDER_CRD_NOT_INSTALLED, Resolved, Unreadable
 from fivespot.contract.late import late_reason
 from fivespot.lending.controls import Want
+from fivespot.lending.host_status import read_unconfirmed
 from fivespot.runtime import Key, Metrics, Records, find_condition
 
 from ..decide.plan import Plan
@@ -76,6 +77,13 @@ class MachineMetrics:
             leader_only=True,
         )
         metrics.reading(
+            "fivespot_machine_not_confirmed",
+            "1 for each ScheduledMachine with a hand-back that is not confirmed.",
+            ("namespace", "name", "reason"),
+            lambda: [((*key, record.not_confirmed), 1.0) for key, record in records.items() if record.not_confirmed],
+            leader_only=True,
+        )
+        metrics.reading(
             "fivespot_machine_unprotected",
             "1 for each lent host whose emergency reclaim does not work.",
             ("namespace", "name", "reason"),
@@ -121,8 +129,10 @@ class MachineMetrics:
         record.unresolved = (kind, resolution.reason)
 
     def judged(self, record: Record, plan: Plan, status: Mapping[str, Any]) -> None:
-        """Note whether a machine is late, lent without protection, or not launchable while it follows its schedule."""
+        """Note whether a machine is late, not confirmed, unprotected, or not launchable while its schedule decides."""
         record.late = late_reason(status)
+        unconfirmed = read_unconfirmed(status)
+        record.not_confirmed = unconfirmed[0].reason if unconfirmed else ""
         launch = find_condition(status["conditions"], ConditionType.LAUNCHABLE) or {}
         unlaunchable = launch.get("status") == "False" and plan.want.by_schedule
         record.unlaunchable = str(launch.get("reason")) if unlaunchable else ""
