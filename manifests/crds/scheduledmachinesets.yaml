@@ -836,6 +836,9 @@ spec:
               late:
                 description: Hosts with condition Late, also those that are being removed.
                 type: integer
+              notConfirmed:
+                description: Hosts with a hand-back that is not confirmed. Absent if there is none.
+                type: integer
               outdated:
                 description: Hosts whose ScheduledMachine or running Machine differs from what the set says.
                 type: integer
@@ -958,3 +961,6 @@ spec:
       type: string
       jsonPath: .status.message
       priority: 1
+    - name: NotConfirmed
+      type: integer
+      jsonPath: .status.notConfirmed

@@ -69,9 +69,10 @@ def test_the_machine_kind_has_the_existing_names_and_columns() -> None:
         ("Age", "date", ".metadata.creationTimestamp"),
         ("ScheduleName", "string", ".spec.schedule.name"),
         ("Late", "string", '.status.conditions[?(@.type=="Late")].reason'),
+        ("NotConfirmed", "string", ".status.unconfirmedHandbacks[0].reason"),
     ]
     wide = [name for name, _, _ in columns_of(definition, wide=True)]
-    assert wide == ["AsWanted", "Reason", "NextCleanup", "BackBy", "Launchable", "Message"]
+    assert wide == ["AsWanted", "Reason", "NextCleanup", "BackBy", "Launchable", "Message", "FreeSince"]
 
 
 def test_the_machine_spec_has_the_existing_fields_and_defaults() -> None:

@@ -1157,3 +1157,10 @@ spec:
       type: string
       jsonPath: .status.message
       priority: 1
+    - name: NotConfirmed
+      type: string
+      jsonPath: .status.unconfirmedHandbacks[0].reason
+    - name: FreeSince
+      type: string
+      jsonPath: .status.host.vacatedTime
+      priority: 1

@@ -129,6 +129,16 @@ spec:
         summary: A machine is held past the close of its schedule.
         description: ScheduledMachine {{ $labels.namespace }}/{{ $labels.name }} is kept by a hold, a pause or a stop.
         runbook: docs/operate/runbooks.md#fivespotmachineheldpastclose
+    - alert: FivespotHandbackNotConfirmed
+      expr: max by (job, namespace, name) (label_replace(max_over_time(fivespot_machine_not_confirmed[2m]), "namespace", "$1",
+        "exported_namespace", "(.+)"))
+      labels:
+        severity: warning
+      annotations:
+        summary: A server is not confirmed to be back.
+        description: The cluster's jobs may still run on the server of ScheduledMachine {{ $labels.namespace }}/{{ $labels.name
+          }}.
+        runbook: docs/operate/runbooks.md#fivespothandbacknotconfirmed
     - alert: FivespotCapacityLate
       expr: max by (job, namespace, name, reason) (label_replace(max_over_time(fivespot_capacity_late[2m]), "namespace", "$1",
         "exported_namespace", "(.+)"))
