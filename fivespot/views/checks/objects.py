@@ -22,6 +22,7 @@ from fivespot.views.summaries import LendingSummary, ScheduleSummary, summarize,
 from fivespot.views.wording import count, problem_line
 
 from .findings import Cause, CheckResult
+from .guard import suggest_guard
 from .hosts import check_servers
 from .sets import check_members, check_set
 
@@ -144,6 +145,7 @@ async def check_machines(scope: Scope, result: CheckResult) -> None:
                 result.warning("ReclaimedForever", reclaimed[-1], advice, f"fivespot reclaim {key} --end --force")
     await _check_others(scope, lendings, machines, result)
     check_servers(machines, result)
+    suggest_guard(machines, result)
     if len(reclaimed) > _LISTED:
         reclaimed[_LISTED:] = [f"{len(reclaimed) - _LISTED} more reclaimed"]
     result.summary = "; ".join([f"{count(len(machines), 'machine')}, none failed or stuck", *reclaimed])
