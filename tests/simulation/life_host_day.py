@@ -89,7 +89,8 @@ class HostDay(LifeDay):
 
     def _read_claims(self, obj):
         status = Status(obj.get("status") or {})
-        months = read_history(status.raw.get("history")).totals(self._cluster.clock.now()).values()
+        history = read_history(status.raw.get("history"))
+        months = () if history is None else history.totals(self._cluster.clock.now()).values()
         return Claims(
             back=health_of(status, obj["metadata"]["generation"]).back,
             condition=status.condition("HostVacated").status,

@@ -14,7 +14,7 @@ from .spans import Spans
 
 __all__ = ["CHILDREN", "Lending", "Notes", "Seen", "Stop", "one_server"]
 
-CHILDREN = ("machines", "kubeadmconfigs", "simulatedmachines")
+CHILDREN = ("machines", "k0sworkerconfigs", "simulatedmachines")
 
 
 def one_server(first, second):

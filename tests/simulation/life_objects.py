@@ -15,7 +15,7 @@ from .life_plan import MIN_DRAIN, RESERVE
 __all__ = ["FAMILY", "KINDS", "PLAYED", "START", "host", "instant", "manifest", "schedules", "set_of"]
 
 START = datetime(2026, 3, 10, 6, 0, tzinfo=UTC)
-FAMILY = KindFamily(bootstrap_kind="KubeadmConfig")
+FAMILY = KindFamily(bootstrap_kind="K0sWorkerConfig")
 """Its bootstrap kind is one that can be guarded."""
 PLAYED = Resource(names.PROVIDER_GROUP, "v1alpha1", "playeds", "Played")
 KINDS = {kind: shipped_resource(kind) for kind in ("TimeBasedSpotSchedule", "ManualSchedule", "CompositeSchedule")}
