@@ -173,7 +173,9 @@ class _Rules:
     def said_back(self):
         """Without the guard, only the failed clean-up of a Ready node goes unnoticed."""
         stay = self.stay
-        unknown = stay.running & self.lent
+        # B16.3: a restored ScheduledMachine knows nothing of a Machine that has yet to arrive.
+        in_transit = self.member.arriving - Spans.where(self.member.notes.stored[self.lending.name])
+        unknown = stay.running & self.lent - in_transit
         if self.in_doubt():
             self.counts["hand-backs in doubt"] += 1
             unknown |= Spans([(self.lending.gone, stay.removed)])
