@@ -21,7 +21,8 @@ from fivespot.views.explanation.judge import Evaluated
 from fivespot.views.explanation.live import Unread
 from fivespot.views.explanation.remedies import remedies
 from fivespot.views.explanation.verdict import Remedy, Settled
-from fivespot.views.wording import problem_phrase, verdict_word
+from fivespot.views.summaries import summarize_machine
+from fivespot.views.wording import problem_phrase, receipt_line, verdict_word
 
 _TEXT: Final = 2048
 """Bytes of the longest text that is shown; a status message may have half of it."""
@@ -119,11 +120,15 @@ def explain(evaluated: Evaluated) -> Explanation:
         announced = Announced(snapshot.spec.schedule.name, schedule.active, schedule.since, schedule.next_change)
         health = health.at(snapshot.now, announced)
     settled = Settled.CANNOT_TELL if doubt else Settled.of(health)
+    if settled is Settled.AS_WANTED and _kept_by_other_name(evaluated):
+        settled = Settled.NOT_AS_WANTED
     reported = not plan.quiet and not evaluated.unanswered
     message = plan.message if reported else (evaluated.unanswered or _unreadable(snapshot) or plan.why_waiting)
     machine = snapshot.machine
     late = _late(evaluated, health)
     headline = clean(_headline(evaluated, None if doubt else health, message), _TEXT)
+    if receipt := receipt_line(health):
+        headline = f"{headline}; {receipt}"
     return Explanation(
         machine=f"{snapshot.head.namespace}/{snapshot.head.name}",
         settled=settled,
@@ -169,6 +174,16 @@ def _schedule_decides_unread(evaluated: Evaluated) -> bool:
 
 def _in_doubt(evaluated: Evaluated) -> bool:
     return bool(evaluated.unanswered) or evaluated.plan.quiet or _schedule_decides_unread(evaluated)
+
+
+def _kept_by_other_name(evaluated: Evaluated) -> bool:
+    """Whether another name has its server although nothing wants that. Names that take turns are in order."""
+    if evaluated.holder_key is None:
+        return False
+    if evaluated.holder is None or CAUSES[evaluated.plan.want].blocks_server:
+        return True
+    holder = summarize_machine(evaluated.holder).at(evaluated.snapshot.now, None).health
+    return holder.late_back or not holder.wanted
 
 
 def _health(evaluated: Evaluated) -> Health:
@@ -220,8 +235,10 @@ def _settled_phrase(evaluated: Evaluated, health: Health) -> str:
     machine = evaluated.snapshot.machine
     wanted = "down" if evaluated.plan.want.down else "up"
     state = f"{wanted}, and its node {machine.node} is ready" if machine else f"{wanted}, {evaluated.plan.message}"
+    if evaluated.holder_key is not None:
+        state = f"down, but its server is not back: {evaluated.holder_key} has it"
     if (trouble := health.trouble) is None:
-        return f"is as wanted: {state}"
+        return f"is {state}" if health.server_in_use else f"is as wanted: {state}"
     return f"{problem_phrase(trouble.code)}: {trouble.message} (it is {state})"
 
 
@@ -230,7 +247,7 @@ def _unsettled_phrase(evaluated: Evaluated, message: str) -> str:
     plan = evaluated.plan
     resolution = snapshot.world.resolution
     wanted = "down" if plan.want.down else "up"
-    if plan.want in (Want.RECLAIMED, Want.TAKEN_BACK, Want.BOOKED):
+    if plan.want in (Want.RECLAIMED, Want.TAKEN_BACK, Want.BOOKED, Want.STOPPED_ON_HOST):
         wanted = f"{wanted} ({evaluated.status.condition(ConditionType.SCHEDULED).message})"
     if plan.stalled:
         return f"is stuck on the way {wanted}: {message}"
@@ -342,6 +359,7 @@ def _also(status: Status) -> Iterator[Statement]:
     seen = {status.message}
     for type_, news in (
         (ConditionType.PAUSED, ("True",)),
+        (ConditionType.HOST_VACATED, ("True", "False", "Unknown")),
         (ConditionType.LAUNCHABLE, ("False", "Unknown")),
         (ConditionType.CALENDAR_ENDING, ("True",)),
         (ConditionType.UP_TO_DATE, ("False", "Unknown")),

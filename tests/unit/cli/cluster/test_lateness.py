@@ -15,6 +15,7 @@ from fivespot.testing.faults import Fail, Rule
 from fivespot.views.rows import lending_row
 from fivespot.views.summaries import summarize_machine
 from simulation.fleet import SCHEDULED_MACHINES, SWITCHES
+from support.page import shown
 from support.rig import Rig
 
 DEADLINE = {"handback": {"deadline": "0s", "reserve": "1m"}, "nodeDrainTimeout": "2m"}
@@ -38,6 +39,8 @@ def close_in(rig: Rig, minutes: int) -> datetime:
 def opinions(rig: Rig, name: str) -> dict[str, Any]:
     obj = rig.do(rig.client.get(SCHEDULED_MACHINES, Key(rig.namespace, name)))
     [check] = rig.json(f"doctor -n {rig.namespace} --check machines")["checks"]
+    notes = " ".join(each["note"] for each in rig.json(f"timeline {name}").get("machines", ()))
+    assert rig.named(name).state("Late") is None or rig.named(name).condition("Late")["message"] in notes
     return {
         "why": (rig.json(f"why {name}")["late"] or {}).get("reason"),
         "doctor": [each["code"] for each in check["findings"]],
@@ -188,3 +191,33 @@ def test_doctor_groups_hosts_that_miss_one_deadline_by_what_keeps_them(rig: Rig)
     groups = [[path.partition("/")[2] for path in (each["problem"].split()[0], *each["also"])] for each in late]
     assert groups == [["slow-1", "slow-2"], ["web"]]
     assert rig.named("slow-1").status["message"] in late[0]["problem"]
+
+
+def test_the_page_keeps_the_end_of_a_shutdown_when_its_grace_period_is_over(rig: Rig) -> None:
+    rig.edit(gracefulShutdownTimeout="20m", nodeDrainTimeout="15m")
+    rig.of(rig.system.family.machine).edit(deleteAfterSeconds=600)
+    gone = close_in(rig, 1) + timedelta(minutes=35)
+    for _stage in ("grace", "drain"):
+        rig.wait(660)
+        page = rig.do(shown(rig.client, rig.namespace, "web"))
+        assert page["planned"][-1]["end"] == pytest.approx(gone.timestamp(), abs=2)
+        assert f"{gone:%H:%M}" in page["standing"]["note"]
+
+
+def test_why_under_a_new_name_is_not_as_wanted_until_the_old_name_has_returned_the_server(rig: Rig) -> None:
+    rig.named("old").create(hostID="serial-9")
+    rig.wait(60)
+    rig.named("new").create(hostID="serial-9", enabled=False)
+    rig.wait(10)
+    taking_turns = rig.json("why new")
+    assert taking_turns["verdict"] == "AsWanted"
+    assert f"{rig.namespace}/old" in taking_turns["headline"]
+
+    rig.of(rig.system.family.machine, "old").edit(deleteAfterSeconds=300)
+    rig.named("old").delete()
+    rig.wait(60)
+    kept = rig.json("why new")
+    assert kept["verdict"] == "NotAsWanted"
+    assert kept["remedies"][0]["command"] == f"fivespot why {rig.namespace}/old"
+    rig.wait(400)
+    assert rig.run("why new").exit_code == 0
