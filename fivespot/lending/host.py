@@ -215,8 +215,8 @@ def _gather_guarded(evidence: HostStatus, machine: MachineView, facts: HostFacts
 
     receipt = receipt_of(machine)
     if receipt is None:
-        # No job has run on a server that never became a Node.
-        doubt = Reason.NO_RECEIPT.value if machine.node else ""
+        # No job has run on a server that was never provisioned. A restored Machine lacks its Node for a while.
+        doubt = Reason.NO_RECEIPT.value if machine.provisioned else ""
         return replace(evidence, doubt=doubt, stop_time=sent_time(machine.head))
 
     # The host's clock is believed between the Machine's creation and now.

@@ -50,7 +50,7 @@ def unhook(machine: MachineView) -> PatchMachine:
 
 def _expects_receipt(snapshot: Snapshot, machine: MachineView) -> bool:
     # While the watch of Machines is broken, neither the end of the drain nor the receipt would be seen.
-    visible = bool(machine.node) and not snapshot.machines_outage
+    visible = machine.provisioned and not snapshot.machines_outage
     return visible and snapshot.host.vacated is None and snapshot.ruling().drain is not Drain.NONE
 
 

@@ -80,6 +80,16 @@ async def test_the_wait_for_a_receipt_fits_into_the_reserve_even_across_a_restar
         assert night.returns == {"not confirmed": 1}
 
 
+@pytest.mark.contract("B18.1")
+@pytest.mark.parametrize(
+    ("script", "vacated"), [({"node": {"create": False}}, NO_RECEIPT), ({"create": "Never"}, None)]
+)
+async def test_a_server_without_a_node_is_in_doubt_only_if_it_was_provisioned(script, vacated):
+    async with lent(script={"address": ADDRESS, **SSH, **script}) as night:
+        await night.until(21)
+        assert night.vacated == vacated
+
+
 @pytest.mark.contract("B18.8")
 async def test_a_stored_receipt_outranks_what_overwrites_it_and_a_slow_teardown():
     async with lent(script={"address": ADDRESS, "deleteAfterSeconds": 600, **SSH}) as night:
