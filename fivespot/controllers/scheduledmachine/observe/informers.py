@@ -108,7 +108,7 @@ class MachineInformers:
 
     def rejoined(self, key: Key, unconfirmed: tuple[UnconfirmedHandback, ...]) -> frozenset[str]:
         """Return the uids of those past Machines whose server has joined under another name."""
-        return self._rejoins.joined(key, unconfirmed, self._machines) if unconfirmed else frozenset()
+        return self._rejoins.joined(key, unconfirmed, self._machines)
 
     def relisting(self, kind: str, namespace: str) -> bool:
         """Whether the schedules of a kind are between two watches, and may have changed unseen."""

@@ -58,6 +58,7 @@ class SnapshotSource:
             spec = with_access(spec, stored)
         world = self._world(obj.head, spec, stored)
         resolution = world.resolution
+        unconfirmed = stored.host.unconfirmed
         now, monotonic = self._clock.now(), self._clock.monotonic()
 
         def lasting(since: float | None, applies: bool) -> tuple[float | None, float]:
@@ -99,7 +100,7 @@ class SnapshotSource:
             others=others,
             booking=earlier(read_booking(annotations, now), others.booking) if annotations else others.booking,
             leading_for=running,
-            rejoined=self._informers.rejoined(obj.key, stored.host.unconfirmed),
+            rejoined=self._informers.rejoined(obj.key, unconfirmed) if unconfirmed else frozenset(),
         )
 
     def refreshed(self, snapshot: Snapshot) -> Snapshot:
