@@ -1,0 +1,38 @@
+"""The guarantees hold on servers that fail. ``./dev prove life`` runs more of these days."""
+
+from __future__ import annotations
+
+from datetime import timedelta
+
+import pytest
+
+from fivespot.lending import host, host_time
+from support.sweeps import first
+
+from .life_host_day import HostDay
+
+MUTANTS = {
+    "forgets a missing receipt": ("said_back", 4, (host, "_is_gone", lambda evidence, facts: False)),
+    "gives the host no time": ("free_on_time", 11, (host_time, "_stop_time", lambda *_: None)),
+    "stops too early": ("stopped_early", 4, (host_time, "STOP_AHEAD", timedelta(minutes=5))),
+    "reads no receipt": ("false_alarm", 4, (host, "receipt_of", lambda machine: None)),
+}
+DAYS = {
+    4: "a clean-up misses a guarded server",
+    11: "guards act while nothing else may",
+    53: "a guarded Machine is deleted right after a move",
+}
+
+
+@pytest.mark.contract("B18.1", "B18.3", "B18.5", "B18.8")
+@pytest.mark.parametrize("seed", first(1, DAYS))
+def test_the_guarantees_hold_on_the_servers_themselves(seed):
+    HostDay(seed).play()
+
+
+@pytest.mark.parametrize("name", first(1, MUTANTS))
+def test_the_rules_detect_a_mutant(name, monkeypatch):
+    broken, seed, change = MUTANTS[name]
+    monkeypatch.setattr(*change)
+    with pytest.raises(AssertionError, match=f"host/{broken}: host-"):
+        HostDay(seed).play()
