@@ -30,6 +30,10 @@ The log is JSON as before wherever a program reads it, and text only on a termin
 A corrected result, since the next change is that of the base and not the start of a distant override:
   - "ManualSchedule stored/build-farm has next 2026-01-06T18:00:00Z, not 2027-04-05T06:00:00Z"
 
+The rule concerns only objects that set enforceOnHost, which no earlier release could store:
+  - "ScheduledMachine has the rule a69f9997 !has(self.enforceOnHost) || !self.enforceOnH"
+  - "ScheduledMachineSet has the rule a69f9997 !has(self.enforceOnHost) || !self.enforceOnH"
+
 Durations take Go's forms beside the old ones, within the same bounds:
   - "CapitalMarketsSchedule has the rule d4e4db06 self.matches('^[+]?(0|(0*[0-9]{1,5}([.][0-9]"
   - "ChangeFreezeSchedule has the rule d4e4db06 self.matches('^[+]?(0|(0*[0-9]{1,5}([.][0-9]"

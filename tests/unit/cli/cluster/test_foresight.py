@@ -19,6 +19,7 @@ from fivespot.controllers import workload
 from fivespot.controllers.scheduledmachine import MachineSettings, Restrictions
 from fivespot.lending.controls import ORDER
 from fivespot.lending.pause import Pause
+from fivespot.testing.clusterapi import KindFamily, SimulatedHosts
 from fivespot.testing.clusterapi.core import CLUSTERS
 from fivespot.testing.system import EmbeddedSystem
 from fivespot.testing.virtual_time import VirtualTimeLoop
@@ -32,11 +33,13 @@ pytestmark = pytest.mark.contract("C15", "C19", "A6")
 SEEDS = range(int(os.environ.get("FIVESPOT_FORECAST_SEEDS", "2")))
 MINUTES = 60
 RESTRICTIONS = Restrictions()
+HOSTS = SimulatedHosts()
+ON_THE_HOST = "a take-back or stop on the host"
 
 
 @pytest.fixture(scope="module")
 def running():
-    system = EmbeddedSystem()
+    system = EmbeddedSystem(family=KindFamily(bootstrap_kind="K0sWorkerConfig"), hosts=HOSTS)
     stack = AsyncExitStack()
     settings = MachineSettings(shortest_grace=timedelta(minutes=1))
     with capture_logs(), asyncio.Runner(loop_factory=VirtualTimeLoop) as runner:
@@ -75,7 +78,7 @@ class Hour:
     def wait_until(self, minute):
         self.rig.wait(self.at(minute).timestamp() - self.now())
 
-    def create(self):
+    def create(self, *, guarded):
         windows = [
             {"days": ["mon-sun"], "start": f"{self.at(opens):%H:%M}", "end": f"{self.at(close):%H:%M}"}
             for opens, close in self.windows
@@ -88,6 +91,9 @@ class Hour:
         }
         if deadline := self.dice.choice(["0s", "0s", "2m", "20m", None]):
             spec["handback"] = {"deadline": deadline}
+        if guarded:
+            spec["handback"] = {"deadline": deadline or "0s", "onScheduleFailure": "HandBack", "enforceOnHost": True}
+            spec["script"] = {"address": self.rig.namespace}
         self.desk.create("twice", HOURS.kind, **spec)
         self.twin.create("twice", HOURS.kind, enabled=False, **spec)
 
@@ -108,6 +114,12 @@ class Hour:
         # Under another name, the opening of that name's schedule is not foreseen.
         until = self.dice.choice(["", "NextOpening"]) if machine is self.desk else ""
         machine.annotate({ANNOTATION_EMERGENCY: json.dumps({"until": until})})
+
+    def take_back(self, machine):
+        async def on_the_host():
+            HOSTS[self.rig.namespace].take_back()
+
+        self.rig.do(on_the_host())
 
     def stop(self, reason):
         async def observe():
@@ -132,6 +144,7 @@ SET_CONTROL = {
     "a pause of its Cluster or Machine": lambda hour, machine: machine.pause_cluster(on=True),
     "an emergency reclaim": Hour.emergency,
     "a reclaim": Hour.reclaim,
+    ON_THE_HOST: Hour.take_back,
     "a reclaim or kill switch under another name of the server": lambda hour, machine: hour.reclaim(hour.twin),
     "a booking of the server leaves no more time": Hour.book,
     "a hold": lambda hour, machine: machine.annotate({ANNOTATION_PAUSED: Pause("bo", hour.some_end()).encode()}),
@@ -187,7 +200,7 @@ def in_the_timeline(rig):
 @pytest.mark.parametrize("name", ["desk", "twin"])
 @pytest.mark.parametrize("control", [row.name for row in ORDER])
 def test_a_machine_runs_in_exactly_the_minutes_that_were_foreseen(rig, hour, control, name, seed):
-    hour.create()
+    hour.create(guarded=control == ON_THE_HOST)
     hour.wait_until(hour.minute + 0.05)
     # With every other seed, the control meets a second one.
     if seed % 2:
