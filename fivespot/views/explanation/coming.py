@@ -18,6 +18,7 @@ from fivespot.forecast.lending import (
     foresee,
 )
 from fivespot.lending.controls import Want
+from fivespot.lending.deadline import DeadlineCause, DeadlineState
 from fivespot.views.explanation.judge import Evaluated
 
 
@@ -43,7 +44,7 @@ def coming(evaluated: Evaluated) -> list[Next]:
         if plan.want.by_schedule:
             found += _by_the_schedule(evaluated, forecast)
 
-    dated = list(_by_the_deadline(evaluated))
+    dated = list(_by_the_deadline(evaluated, forecast))
     if not snapshot.head.deleting:
         dated += _after_an_extension(evaluated, forecast)
         dated += _by_the_booking(snapshot, forecast)
@@ -107,16 +108,36 @@ def _unless_too_short(snapshot: Snapshot, opens: datetime) -> str:
     return f", if the window is longer than the {int(needed.total_seconds())} s of its hand-back" if needed else ""
 
 
-def _by_the_deadline(evaluated: Evaluated) -> Iterator[Next]:
+def _by_the_deadline(evaluated: Evaluated, forecast: MachineForecast) -> Iterator[Next]:
     snapshot, plan = evaluated.snapshot, evaluated.plan
     if plan.nothing_left or (plan.verdict.active and not plan.want.by_schedule):
         # Something else takes the machine away before the close.
         return
     start, deadline = evaluated.status.handback_start, evaluated.status.handback_deadline
     if start is not None and start > snapshot.now and start != plan.next_cleanup:
-        yield Next(start, "the drain begins: the node takes no new Pods")
+        yield from _planned_drain(evaluated, forecast, start)
     if deadline is not None and deadline > snapshot.now and deadline != snapshot.booked:
         yield Next(deadline, "the machine must be gone (spec.handback.deadline)")
+
+
+def _planned_drain(evaluated: Evaluated, forecast: MachineForecast, start: datetime) -> Iterator[Next]:
+    """Status has the start of the drain as planned. Say what it still depends on, or nothing if it will not happen."""
+    snapshot = evaluated.snapshot
+    deadline = snapshot.deadline
+    schedule = snapshot.spec.schedule
+    if deadline.state is DeadlineState.UNCONFIRMED and not snapshot.terms.hands_back_on_failure:
+        yield Next(None, f"no drain begins until {schedule} gives a verdict (spec.handback.onScheduleFailure is Keep)")
+        return
+    proviso = ""
+    if deadline.cause is DeadlineCause.CLOSE and snapshot.own_pause is not None and snapshot.own_pause.until == start:
+        # A hold that lasts into the next window keeps the machine for that window too. A status announces only one
+        # change, so the next opening is not known before the close.
+        want = forecast.ruling(start).want
+        if want is Want.ACTIVE:
+            return
+        if want is Want.INACTIVE and evaluated.plan.verdict.active:
+            proviso = f", unless {schedule} is active again by then"
+    yield Next(start, f"the drain begins{proviso}: the node takes no new Pods")
 
 
 def _after_an_extension(evaluated: Evaluated, forecast: MachineForecast) -> Iterator[Next]:

@@ -260,6 +260,9 @@ def _unsettled_phrase(evaluated: Evaluated, message: str) -> str:
         return f"is {_where(snapshot)} whatever its schedule says, which gives no verdict: {resolution.message}"
     if plan.steps:
         return f"is on the way {wanted}: now to {', '.join(describe_step(snapshot, step) for step in plan.steps)}"
+    if plan.next_cleanup is not None and (freezes := snapshot.ruling().freezes):
+        # The grace period also runs during a freeze, and its message promises a drain that the freeze prevents.
+        return f"is wanted {wanted}, but stays up during {freezes[0].name}"
     return f"is on the way {wanted}: {message}"
 
 

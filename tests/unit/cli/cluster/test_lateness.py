@@ -105,6 +105,41 @@ def test_a_machine_that_came_too_late_for_its_window_is_not_shown_as_lent(rig: R
     assert [each["tooShort"] for each in rig.json("timeline latecomer")["machines"][0]["windows"]] == [True]
 
 
+@pytest.mark.contract("C15", "B11.7")
+@pytest.mark.parametrize(("on_failure", "drains"), [("Keep", False), ("HandBack", True)])
+def test_without_a_verdict_why_dates_only_a_drain_that_then_begins(rig: Rig, on_failure: str, drains: bool) -> None:
+    rig.patch(spec=DEADLINE)
+    rig.patch(spec={"handback": {"onScheduleFailure": on_failure}})
+    drain = close_in(rig, 6) - timedelta(minutes=3)
+    rig.of(SWITCHES, "hours").delete()
+    rig.wait(60)
+    assert (rfc3339(drain) in [each["at"] for each in rig.json("why web")["next"]]) is drains
+    rig.wait(240)
+    assert ("machineRef" not in rig.status) is drains
+
+
+@pytest.mark.contract("C15")
+@pytest.mark.parametrize(("hold", "drains"), [("4m", True), ("12m", False)])
+def test_why_foresees_no_drain_after_a_hold_that_lasts_into_the_next_window(rig: Rig, hold: str, drains: bool) -> None:
+    rig.patch(spec=DEADLINE)
+    machine = rig.status["machineRef"]
+    rig.run(f"hold web --for {hold}")
+    rig.run("override set manualschedule/hours --off --for 10m")
+    rig.wait(15)
+    assert any("drain" in each["what"] for each in rig.json("why web")["next"]) is drains
+    rig.wait(13 * 60)
+    assert (rig.status["machineRef"] != machine) is drains
+
+
+def test_the_answer_of_why_promises_no_drain_that_a_hold_prevents(rig: Rig) -> None:
+    rig.run("hold web --for 1h")
+    rig.edit(gracefulShutdownTimeout="4m", enabled=False)
+    rig.wait(15)
+    headline = rig.json("why web")["headline"]
+    assert "hold" in headline
+    assert rig.status["nextCleanup"] not in headline
+
+
 def test_a_hold_is_a_risk_before_the_deadline_and_late_after_it(rig: Rig) -> None:
     rig.patch(spec=DEADLINE)
     close_in(rig, 4)
