@@ -26,8 +26,8 @@ from fivespot.runtime import ApiError, ConfigError, Key
 from fivespot.schedule import Zone
 from fivespot.views.summaries import summarize_machine
 
-from .deadlines import deadline_warning
-from .effect import describe, earlier_close, predict
+from .deadlines import deadline_warning, opening_warning
+from .effect import describe, earlier_close, next_close, predict
 from .entries import FIELD_MANAGER, apply_entry, client_side_owner, entry_of, owners, remove_entries
 from .instants import read_duration, read_until
 from .schedule import LiveSchedule, read_schedule
@@ -67,6 +67,9 @@ def set_override(
             return
         close = earlier_close(found, found.overrides_with(entry), now)
         warning = await deadline_warning(session, found.id, close, now)
+        if active and effect.changes and not warning:
+            open_until = next_close(found, found.overrides_with(entry), now)
+            warning = await opening_warning(session, found.id, open_until, now)
         await apply_entry(session.client, found, entry, dry_run=dry_run)
         outcome = " Not written (dry run)." if dry_run else "" if effect.changes else " Written all the same (--force)."
         message = f"{effect.sentence}.{outcome}"

@@ -1,4 +1,4 @@
-"""Warns when a change of overrides closes a schedule too soon for the deadlines of its machines."""
+"""Warns when a change of overrides comes too late, or leaves too little time, for the deadlines of machines."""
 
 from __future__ import annotations
 
@@ -41,6 +41,39 @@ async def deadline_warning(session: Session, schedule: ScheduleId, close: dateti
         f"because spec.handback needs {minutes}m of notice before a close. "
         f"To take machines back with their whole drain, use: fivespot reclaim {schedule} --for DURATION"
     )
+
+
+async def opening_warning(session: Session, schedule: ScheduleId, close: datetime | None, now: datetime) -> str:
+    """Name the machines that their deadline keeps down although a schedule is open until ``close``; "" if none."""
+    try:
+        machines = await session.machines(schedule.namespace)
+    except (ApiError, ConfigError):
+        return ""
+    drained = []
+    skipped = []
+    for machine in machines:
+        # A schedule that builds on this one may have other windows, so its machines are left out.
+        if summarize_machine(machine).schedule != schedule:
+            continue
+        situation = situation_of(machine.decode(truncate=True), now)
+        lendings = foresee(situation, [Window(now, close)], Period(now, FOREVER)).lendings
+        if any(lending.too_short and lending.start is None for lending in lendings):
+            skipped.append(machine.key.name)
+        elif situation.early_drain is not None:
+            drained.append(machine.key.name)
+
+    sentences = []
+    if drained:
+        sentences.append(
+            f"{count(len(drained), 'machine')} cannot be kept ({listed(drained)}): the drain has begun, and no machine "
+            "is created again before the close for which it began."
+        )
+    if skipped:
+        sentences.append(
+            f"{count(len(skipped), 'machine')} will not be created ({listed(skipped)}), because the window is too "
+            "short for spec.handback. Choose a later end."
+        )
+    return " ".join(sentences)
 
 
 async def _machines_following(session: Session, schedule: ScheduleId) -> list[Object]:

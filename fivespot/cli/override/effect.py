@@ -67,15 +67,16 @@ def earlier_close(schedule: LiveSchedule, overrides: Sequence[Override], now: da
     """Return the schedule's next close under these overrides, if it comes sooner than under its present ones."""
     if schedule.invalid is not None:
         return None
-    rule = schedule.rule(now)
-    present_close = _next_close(_future(schedule, schedule.overrides, rule, now))
-    new_close = _next_close(_future(schedule, overrides, rule, now))
+    present_close = next_close(schedule, schedule.overrides, now)
+    new_close = next_close(schedule, overrides, now)
     if new_close is None or (present_close is not None and present_close <= new_close):
         return None
     return new_close
 
 
-def _next_close(future: _Future) -> datetime | None:
+def next_close(schedule: LiveSchedule, overrides: Sequence[Override], now: datetime) -> datetime | None:
+    """Return the next close of a valid schedule under these overrides; ``now`` if it is not active."""
+    future = _future(schedule, overrides, schedule.rule(now), now)
     return next((step.at for step in future.steps if step.active is False), None)
 
 

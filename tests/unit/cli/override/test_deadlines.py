@@ -64,3 +64,23 @@ def test_the_command_that_it_suggests_takes_the_machine_back_on_time(lent):
     assert "machineRef" not in lent.status
     total = lent.json("report")["total"]
     assert (total["handbacks"], total["lateHandbacks"]) == (1, 0)
+
+
+@pytest.mark.parametrize(("minutes", "too_late"), [(1, False), (3, True)])
+def test_an_extension_names_the_machines_that_it_can_no_longer_keep(lent, minutes, too_late):
+    lent.run(f"override set {SCHEDULE} --on --for 12m")
+    lent.wait(minutes * 60)
+    warning = lent.json(f"override set {SCHEDULE} --on --for 3h").get("warning", "")
+    lent.wait(180)
+    assert ("web" in warning) is too_late
+    assert ("machineRef" not in lent.status) is too_late
+
+
+@pytest.mark.parametrize(("length", "too_short"), [("9m", True), ("12m", False)])
+def test_an_opening_names_the_machines_for_which_it_is_too_short(lent, length, too_short):
+    lent.run(f"override clear {SCHEDULE}")
+    lent.wait(300)
+    warning = lent.json(f"override set {SCHEDULE} --on --for {length}").get("warning", "")
+    lent.wait(30)
+    assert ("web" in warning) is too_short
+    assert ("machineRef" not in lent.status) is too_short
