@@ -170,3 +170,14 @@ def test_refusals_of_a_set_say_what_to_name_instead(site):
     site.add(SETS.resource, "bare", {"template": {"spec": SPEC}, "hosts": []})
     assert "has no members" in site.rig.refusal(f"hold {site.namespace}/sms/bare --for 1h")
     assert "TimeBasedSpotSchedule/shift" in site.rig.refusal(f"override list {site.namespace}/sms/rack")
+
+
+@pytest.mark.contract("B14.11")
+@pytest.mark.parametrize(("outage", "unseen"), [(60, 0), (3600, 1)])
+def test_a_close_that_no_manager_saw_gives_no_hand_back_on_time(site, outage, unseen):
+    site.machines.stop()
+    site.rig.wait(outage)
+    site.machines = Running(site.rig, site.rig.system.manager())
+    site.rig.wait(660)
+    total = site.rig.json(f"report {site.namespace}/desk")["total"]
+    assert (total["handbacks"], total["unseenHandbacks"], total["backOnTime"]) == (1, unseen, 1 - unseen)

@@ -10,6 +10,8 @@ from fivespot.api import Reason
 from fivespot.contract.history import read_history
 from fivespot.contract.history_update import Facts, added, advance
 from fivespot.contract.late import late_reason
+from fivespot.lending.controls import Want
+from fivespot.lending.deadline import SLACK
 from fivespot.runtime import Metrics
 
 from ..decide.late import Timeliness
@@ -45,6 +47,7 @@ def with_history(snapshot: Snapshot, plan: Plan, times: Timeliness, status: dict
         # Leftovers, and a Machine that only status names, do not take back a hand-back that has begun.
         leaving=exists and (machine is None or machine.deleting or DeleteMachine in map(type, plan.steps)),
         draining=machine is not None and machine.deleting_reason in _DRAINING,
+        unwatched=not exists and _closed_during_outage(snapshot, plan),
         missed=times.missed is not None,
         returned=times.returned,
         requested=stored.start_requested,
@@ -55,6 +58,24 @@ def with_history(snapshot: Snapshot, plan: Plan, times: Timeliness, status: dict
     )
     status["history"] = advance(stored.history, facts)
     return status
+
+
+def _closed_during_outage(snapshot: Snapshot, plan: Plan) -> bool:
+    """B14.11: whether this manager found the schedule of a lent machine closed when it began to lead.
+
+    Without a deadline, status does not keep the close. It may have been seconds or days before.
+    """
+    stored = snapshot.stored
+    if plan.want is not Want.INACTIVE or stored.shutdown_requested is None or snapshot.spec.handback is not None:
+        return False
+    # Stored instants are rounded down to the second, so this can be just below zero.
+    led_before_shutdown = snapshot.leading_for - (snapshot.now - stored.shutdown_requested).total_seconds()
+    if not -1 <= led_before_shutdown <= SLACK.total_seconds():
+        return False
+    history = read_history(stored.history)
+    if history is None or history.current is None:
+        return False
+    return (snapshot.now - history.current.wanted).total_seconds() > snapshot.leading_for + 1
 
 
 class HistoryCounters:
