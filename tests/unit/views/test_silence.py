@@ -181,3 +181,14 @@ def test_a_close_that_no_manager_saw_gives_no_hand_back_on_time(site, outage, un
     site.rig.wait(660)
     total = site.rig.json(f"report {site.namespace}/desk")["total"]
     assert (total["handbacks"], total["unseenHandbacks"], total["backOnTime"]) == (1, unseen, 1 - unseen)
+
+
+@pytest.mark.contract("B14.11")
+def test_a_reclaim_that_waited_for_a_manager_gives_no_hand_back_on_time(site):
+    site.machines.stop()
+    site.rig.run(f"reclaim {site.namespace}/desk --for 5h")
+    site.rig.wait(240)
+    site.machines = Running(site.rig, site.rig.system.manager())
+    site.rig.wait(90)
+    total = site.rig.json(f"report {site.namespace}/desk")["total"]
+    assert (total["handbacks"], total["unseenHandbacks"]) == (1, 1)

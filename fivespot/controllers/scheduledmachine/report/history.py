@@ -21,6 +21,7 @@ from ..observe.snapshot import Snapshot
 
 _DRAINING: Final = ("WaitingForPreDrainHook", "DrainingNode", "WaitingForVolumeDetach")
 """Reasons of the Machine's condition Deleting."""
+_WITHOUT_DEADLINE: Final = (Want.RECLAIMED, Want.TAKEN_BACK, Want.DISABLED)
 
 
 def with_history(snapshot: Snapshot, plan: Plan, times: Timeliness, status: dict[str, Any]) -> dict[str, Any]:
@@ -47,7 +48,7 @@ def with_history(snapshot: Snapshot, plan: Plan, times: Timeliness, status: dict
         # Leftovers, and a Machine that only status names, do not take back a hand-back that has begun.
         leaving=exists and (machine is None or machine.deleting or DeleteMachine in map(type, plan.steps)),
         draining=machine is not None and machine.deleting_reason in _DRAINING,
-        unwatched=not exists and _closed_during_outage(snapshot, plan),
+        unwatched=not exists and _unwanted_during_outage(snapshot, plan),
         missed=times.missed is not None,
         returned=times.returned,
         requested=stored.start_requested,
@@ -60,13 +61,16 @@ def with_history(snapshot: Snapshot, plan: Plan, times: Timeliness, status: dict
     return status
 
 
-def _closed_during_outage(snapshot: Snapshot, plan: Plan) -> bool:
-    """B14.11: whether this manager found the schedule of a lent machine closed when it began to lead.
+def _unwanted_during_outage(snapshot: Snapshot, plan: Plan) -> bool:
+    """B14.11: whether this manager found a lent machine unwanted when it began to lead.
 
-    Without a deadline, status does not keep the close. It may have been seconds or days before.
+    Without a deadline, status does not tell when it had to go. That may have been seconds or days before.
     """
     stored = snapshot.stored
-    if plan.want is not Want.INACTIVE or stored.shutdown_requested is None or snapshot.spec.handback is not None:
+    without_deadline = plan.want in _WITHOUT_DEADLINE or (plan.want is Want.INACTIVE and snapshot.spec.handback is None)
+    # A booking becomes a reclaim at its start, and that start is a deadline.
+    booked = stored.booked_from is not None and stored.booked_from <= snapshot.now
+    if not without_deadline or booked or stored.shutdown_requested is None:
         return False
     # Stored instants are rounded down to the second, so this can be just below zero.
     led_before_shutdown = snapshot.leading_for - (snapshot.now - stored.shutdown_requested).total_seconds()
