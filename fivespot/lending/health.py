@@ -382,8 +382,9 @@ def _problems_of_set(status: Status, counts: HostCounts) -> Iterator[Problem]:
         yield Problem(Code.NO_VERDICT, unresolved[0].reason, unresolved[0].message, ready.since)
     if in_trouble:
         yield _from(Code.HOSTS_IN_TROUBLE, ready)
-    if status.raw.get("notConfirmed"):
-        yield Problem(Code.NOT_CONFIRMED, Reason.HANDBACK_NOT_CONFIRMED, status.message)
+    if isinstance(in_doubt := status.raw.get("notConfirmed"), int) and in_doubt:
+        message = f"jobs may still run on {in_doubt} of its servers"
+        yield Problem(Code.NOT_CONFIRMED, Reason.HANDBACK_NOT_CONFIRMED, message)
     if notes and not unresolved and not in_trouble:
         yield Problem(Code.HOST_WARNINGS, notes[0].reason, f"{notes[0].name}: {notes[0].message}")
     if ready.reason == Reason.HOSTS_PAUSED:

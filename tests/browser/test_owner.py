@@ -12,6 +12,7 @@ from fivespot.lending.bookings import new_reclaim
 from fivespot.lending.kinds import SCHEDULED_MACHINES
 from fivespot.lending.pause import Pause
 from fivespot.runtime import Key
+from fivespot.testing.clusterapi import SIMULATED
 from fivespot.ui import TokenViewers
 from support.ui_fleet import HOURS, body, edit, machine, november, weekdays
 
@@ -125,6 +126,23 @@ def test_a_server_is_not_called_the_owners_while_it_is_lent_under_another_name(s
     site.skip_to(november(24, 21, 15))
     expect(renamed).to_contain_text("YoursIt will be lent again at 19:00 tomorrow.")
     expect(server(page, "by-day")).to_contain_text("YoursIt will be lent again at 09:00 tomorrow.")
+
+
+def test_a_server_that_did_not_answer_at_its_hand_back_is_not_the_owners_under_any_name(site, visit):
+    hers = {"owners": {"users": ["ana"]}, "handback": {"deadline": "0s"}}
+    host = {"address": "192.0.2.9", "createAfterSeconds": 60, "deleteAfterSeconds": 60}
+    for name, enabled in (("silent", True), ("alias", False)):
+        named = machine(f"default/{name}", HOURS, "nights", host, enabled=enabled, **hers)
+        site.call(site.client.create, SCHEDULED_MACHINES, named)
+    site.skip_to(november(25, 5))
+    site.call(edit, site.client, SIMULATED.machine, "default/silent", {"spec": {"node": {"ready": False}}})
+    site.skip_to(november(25, 6, 5))
+    site.start_ui()
+    page = visit(site.address("view=mine"), timezone_id="Europe/Berlin")
+    for name in ("silent", "alias"):
+        expect(server(page, name).locator(".standing")).to_have_text("Return not confirmed")
+    page.get_by_role("link", name="All servers").click()
+    expect(page.locator(".figure")).to_contain_text("2 of 6 back, 1 late, 1 not confirmed")
 
 
 def test_a_return_that_is_at_risk_is_not_promised(site, visit):

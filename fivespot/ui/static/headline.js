@@ -18,9 +18,10 @@ export function answers(machines) {
   return Object.entries(asked)
     .map(([word, groups]) => {
       const all = groups.flat();
-      const count = (field) => all.filter((machine) => machine[field]).length;
-      const unconfirmed = all.filter((machine) => hasProblem(machine, "NotConfirmed")).length;
-      return { word, n: count(word), of: all.length, late: count("late"), unconfirmed };
+      const count = (test) => all.filter(test).length;
+      const n = count(({ lent, back, inDoubt }) => (word === "lent" ? lent : back && !inDoubt));
+      const unconfirmed = count((machine) => hasProblem(machine, "NotConfirmed"));
+      return { word, n, of: all.length, late: count(({ late }) => late), unconfirmed };
     })
     .filter(({ of }) => of)
     .sort((a, b) => b.of - a.of);

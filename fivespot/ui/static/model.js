@@ -1,7 +1,7 @@
 // Links and groups the rows for the views. Pure. The future of a machine comes from the server, as its forecast.
 // A capacity has the fields of a machine, and is listed with them.
 
-import { machineTroubles, passes, problemOf, rank, scheduleTroubles } from "./problems.js";
+import { hasProblem, machineTroubles, passes, problemOf, rank, scheduleTroubles } from "./problems.js";
 
 export const LABELS = {
   unknown: "Unknown",
@@ -81,20 +81,25 @@ function readLending([start, close, unwanted, drain, gone, promised]) {
   return { start: start ?? -Infinity, close: close ?? Infinity, down, used: Boolean(down) || !close };
 }
 
-/** Set `otherNames` of each machine that has owners: the rows that name the same server. */
+/**
+ * Set `otherNames` of each machine that has owners: the rows that name the same server.
+ * Set `inDoubt` of all: a hand-back of the server is not confirmed, under whichever name.
+ */
 function linkServers(machines) {
   const index = new Map();
   for (const machine of machines) {
+    machine.inDoubt = hasProblem(machine, "NotConfirmed");
     for (const key of machine.server_keys ?? []) {
       const id = `${machine.namespace}/${key}`;
       if (!index.has(id)) index.set(id, []);
       index.get(id).push(machine);
     }
   }
+  const namesOf = ({ namespace, server_searches = [] }) => server_searches.flatMap((key) => index.get(`${namespace}/${key}`) ?? []);
   for (const machine of machines.filter(({ owners }) => owners)) {
-    const found = (machine.server_searches ?? []).flatMap((key) => index.get(`${machine.namespace}/${key}`) ?? []);
-    machine.otherNames = found.filter((each) => each !== machine);
+    machine.otherNames = namesOf(machine).filter((each) => each !== machine);
   }
+  for (const name of machines.filter(({ inDoubt }) => inDoubt).flatMap(namesOf)) name.inDoubt = true;
 }
 
 function placeholder(id) {

@@ -96,8 +96,7 @@ function receipt({ vacated, state }, { zone, now }) {
 export function standing(owned, view) {
   const { zone, now } = view;
   const server = holder(owned, now);
-  const unconfirmed = namesOf(owned, now).some((name) => hasProblem(name, "NotConfirmed"));
-  const due = server.back || (unconfirmed && server.state === "down") ? null : dueBack(server, now);
+  const due = server.back || (owned.inDoubt && server.state === "down") ? null : dueBack(server, now);
   if (due?.promised ? due.at < now : server.late && !server.wanted && !server.back) {
     const at = zone.plainly(due?.promised ? due.at : server.late_since, now, "start");
     return { tone: "late", ...told("Late", view, at), urgency: 0 };
@@ -105,7 +104,7 @@ export function standing(owned, view) {
   if (server.state === "unknown" || problemOf(server, "stale")) {
     return { tone: "off", title: "Not known", note: `The cluster does not report on it. ${ASK}`, urgency: 1 };
   }
-  if (unconfirmed && !server.lent) return { tone: "late", ...told("NotConfirmed", view), urgency: 0 };
+  if (owned.inDoubt && !server.lent) return { tone: "late", ...told("NotConfirmed", view), urgency: 0 };
   if (server.back) {
     return { tone: "up", title: "Yours", note: receipt(server, view) + nextLending(owned, view), urgency: 2 };
   }

@@ -74,7 +74,7 @@ def _confirmations(evaluated: Evaluated) -> Iterator[Remedy]:
         check = "run fivespot-host status" if handback.reason == Reason.NO_RECEIPT else "look with ps"
         yield Remedy(
             "ConfirmHandback",
-            f"{check} on {server_of_handback(handback)}; once no kubelet and no Pod of the cluster runs there",
+            f"{check} on {server_of_handback(handback)}; if no kubelet and no Pod runs there, confirm that",
             f"fivespot confirm {head.namespace}/{head.name} --uid {handback.machine_uid}",
         )
 

@@ -1,0 +1,234 @@
+"""No view says more of a server than is known, judged against simulated servers that outlast their Machines."""
+
+from __future__ import annotations
+
+import asyncio
+import csv
+import io
+import itertools
+from contextlib import AsyncExitStack
+from datetime import timedelta
+
+import pytest
+from structlog.testing import capture_logs
+
+from fivespot.api import names, scheduledmachineset
+from fivespot.cli.board.view import _MARKS, _mark
+from fivespot.cli.demo.sample import STAND_INS, embedded_spec
+from fivespot.controllers.scheduledmachineset import SETS, build
+from fivespot.runtime import Key
+from fivespot.testing.clusterapi import SimulatedHosts
+from fivespot.testing.clusterapi.core import MACHINES
+from fivespot.testing.faults import Fail, Rule
+from fivespot.testing.system import EmbeddedSystem
+from fivespot.testing.virtual_time import VirtualTimeLoop
+from fivespot.views.summaries import summarize_machine
+from simulation.fleet import SCHEDULED_MACHINES
+from support.page import shown
+from support.ui_fleet import HOURS
+
+pytestmark = pytest.mark.contract("B4.10")
+
+HOSTS = SimulatedHosts()
+_addresses = (f"203.0.113.{number}" for number in itertools.count(1))
+
+
+@pytest.fixture(scope="module")
+def running():
+    system = EmbeddedSystem(more_families=[STAND_INS], hosts=HOSTS)
+    stack = AsyncExitStack()
+    with capture_logs(), asyncio.Runner(loop_factory=VirtualTimeLoop) as runner:
+        runner.run(stack.enter_async_context(system))
+        runner.run(system.cluster.install(scheduledmachineset.definition()))
+        runner.run(stack.enter_async_context(system.cluster.manager(build, name="fleet")))
+        yield runner, system
+        runner.run(stack.aclose())
+
+
+class Lab:
+    """The set ``lab`` with the one server ``desk``. It is lent from minute 0 to 20, and from 40 to 60."""
+
+    def __init__(self, rig):
+        self.rig = rig
+        self.desk = rig.named("desk")
+        self.address = next(_addresses)
+        self.host = HOSTS[self.address]
+        self.start = self.call(self.rig.cluster.clock.now).replace(second=0, microsecond=0)
+        self._stack = AsyncExitStack()
+        self.manager = rig.do(self._stack.enter_async_context(rig.system.manager())).manager
+
+    def call(self, function, *arguments):
+        """Call a function on the system's event loop, which has the clock."""
+
+        async def on_loop():
+            return function(*arguments)
+
+        return self.rig.do(on_loop())
+
+    def clock(self, minute):
+        return f"{self.start + timedelta(minutes=minute):%H:%M}"
+
+    def lend(self, *, guarded, **script):
+        windows = [{"days": ["mon-sun"], "start": self.clock(at), "end": self.clock(at + 20)} for at in (0, 40)]
+        self.rig.of(HOURS, "nights").add({"timezone": "UTC", "windows": windows})
+        spec = {
+            "clusterName": "prod",
+            "schedule": {"apiVersion": HOURS.api_version, "kind": HOURS.kind, "name": "nights"},
+            "nodeDrainTimeout": "3m",
+            "handback": {"deadline": "0s", "onScheduleFailure": "HandBack", "enforceOnHost": guarded},
+            "bootstrapSpec": embedded_spec(STAND_INS.bootstrap, {}),
+            "infrastructureSpec": embedded_spec(STAND_INS.machine, {"address": self.address, **script}),
+        }
+        self.rig.of(SETS, "lab").add({"template": {"spec": spec}, "hosts": [{"name": "desk"}]})
+        self.until(5)
+        assert self.call(lambda: self.host.running)
+
+    def until(self, minute):
+        self.rig.wait((self.start + timedelta(minutes=minute) - self.call(self.rig.cluster.clock.now)).total_seconds())
+
+    def stop_manager(self):
+        self.rig.do(self._stack.aclose())
+
+    def standing(self):
+        return self.rig.do(shown(self.rig.client, self.rig.namespace, "desk"))["standing"]
+
+    def doctor(self):
+        return self.rig.json(f"doctor -n {self.rig.namespace} --check machines")["checks"][0]
+
+    def metrics(self):
+        return self.manager.context.metrics.render().decode()
+
+    def in_doubt(self):
+        """Whether the views show the hand-back as not confirmed. They all have to agree."""
+        rig = self.rig
+        summary = summarize_machine(rig.do(rig.client.get(SCHEDULED_MACHINES, Key(rig.namespace, "desk"))))
+        opinions = {
+            "why": rig.run("why desk").exit_code == 1,
+            "why of the set": rig.run("why sms/lab").exit_code == 1,
+            "tree": "not confirmed" in rig.run("tree desk").stdout,
+            "timeline": "Not confirmed" in rig.run("timeline sms/lab").stdout,
+            "doctor": [each["code"] for each in self.doctor()["findings"]] == ["NotConfirmed"],
+            "board": _MARKS[_mark(summary)] == "in trouble",
+            "set": rig.of(SETS, "lab").status.get("notConfirmed") == 1,
+            "owner": "not confirmed" in self.standing()["title"],
+            "alert": f'fivespot_machine_not_confirmed{{name="desk",namespace="{rig.namespace}"' in self.metrics(),
+        }
+        assert len(set(opinions.values())) == 1, opinions
+        return opinions["why"]
+
+
+@pytest.fixture
+def lab(rig):
+    lab = Lab(rig)
+    yield lab
+    # The tests share a system, on which this server would be lent again.
+    rig.of(HOURS, "nights").edit(enabled=False)
+    lab.stop_manager()
+    rig.cluster.faults.clear()
+
+
+@pytest.mark.parametrize("guarded", [False, True])
+def test_an_ordinary_night_raises_nothing_and_only_a_receipt_is_called_a_confirmation(rig, lab, guarded):
+    lab.lend(guarded=guarded)
+    lab.until(23)
+    assert not lab.in_doubt()
+    assert lab.standing()["title"] == "Yours"
+    for said in (lab.standing()["note"], rig.json("why desk")["headline"], rig.run("tree desk").stdout):
+        assert ("confirmed" in said) is guarded
+    assert [note["code"] for note in lab.doctor().get("notes", ())] == ([] if guarded else ["NoGuard"])
+    assert rig.run(f"doctor -n {rig.namespace} --check machines --strict").exit_code == 0
+    assert "no hand-back to confirm" in rig.refusal("confirm desk")
+
+
+@pytest.mark.parametrize("guarded", [False, True])
+def test_a_server_that_is_cut_off_is_in_doubt_everywhere_until_it_joins_again(rig, lab, guarded):
+    lab.lend(guarded=guarded)
+    lab.call(lab.host.fail, "cut off")
+    lab.until(23)
+    assert lab.in_doubt()
+    assert (lab.desk.state("Ready")[0], rig.of(SETS, "lab").state("Ready")[0]) == ("True", "True")
+
+    total = rig.json("report desk")["total"]
+    assert [total[field] for field in ("unconfirmedHandbacks", "lateHandbacks", "backOnTime", "onTime")] == [1, 0, 0, 0]
+    [row] = csv.DictReader(io.StringIO(rig.run("report desk -o csv").stdout))
+    assert row["unconfirmedHandbacks"] == "1"
+    assert "NOT CONFIRMED" in rig.run("report desk").stdout
+
+    lab.call(lab.host.recover)
+    lab.until(45)
+    assert not lab.in_doubt()
+    assert f'fivespot_machine_unconfirmed_handbacks_total{{namespace="{rig.namespace}"}} 1' in lab.metrics()
+
+
+def test_a_confirmation_ends_one_hand_back_and_no_later_one(rig, lab):
+    lab.lend(guarded=True)
+    lab.call(lab.host.fail, "off")
+    lab.until(23)
+    [remedy] = rig.json("why desk")["remedies"]
+    first_night = remedy["command"].removeprefix("fivespot ")
+    assert "each server" in rig.refusal("confirm sms/lab")
+    assert rig.run(first_night).exit_code == 0
+    lab.until(25)
+    assert not lab.in_doubt()
+    assert lab.standing()["title"] == "Yours"
+
+    lab.call(lab.host.recover)
+    lab.until(45)
+    second_uid = lab.desk.status["machineRef"]["uid"]
+    lab.call(lab.host.fail, "off")
+    lab.until(63)
+    assert second_uid in rig.refusal(first_night)
+    assert lab.in_doubt()
+    assert rig.run("confirm desk").exit_code == 0
+    lab.until(65)
+    assert not lab.in_doubt()
+    assert rig.json("report desk")["total"]["unconfirmedHandbacks"] == 2
+
+
+def test_of_several_hand_backs_one_is_named_and_no_confirmation_erases_another(rig):
+    entries = [{"machineUID": uid, "reason": "NoReceipt", "since": "2026-01-02T07:00:00Z"} for uid in ("one", "two")]
+    rig.patch(status={"unconfirmedHandbacks": entries})
+    assert "--uid two" in rig.refusal("confirm web")
+    assert rig.run("confirm web --uid one").exit_code == 0
+    assert rig.refusal("confirm web --uid two")
+    assert rig.get()["metadata"]["annotations"] == {names.ANNOTATION_CONFIRMED: "one"}
+
+
+def test_a_server_with_a_receipt_is_the_owners_although_its_provider_is_slow(rig, lab):
+    lab.lend(guarded=True, deleteAfterSeconds=720)
+    lab.until(23)
+    assert (lab.call(lambda: lab.host.running), "machineRef" in lab.desk.status) == (False, True)
+    assert lab.standing()["title"] == "Yours"
+    assert rig.json("why desk")["health"]["problems"] == []
+
+
+def test_after_a_take_back_the_owner_reads_when_the_server_is_lent_again(rig, lab):
+    lab.lend(guarded=True)
+    lab.call(lab.host.take_back)
+    lab.until(10)
+    assert not lab.in_doubt()
+    assert lab.standing()["title"] == "Yours"
+    assert lab.clock(40) in lab.standing()["note"]
+
+
+def test_unhook_lets_a_deletion_end_without_a_manager_and_leaves_the_hooks_of_others(rig, lab):
+    foreign_hook = "pre-terminate.delete.hook.machine.cluster.x-k8s.io/backup"
+    lab.lend(guarded=True)
+    assert "desk" in rig.run("unhook").stderr
+    machine = rig.of(MACHINES, "desk")
+    machine.annotate({foreign_hook: ""})
+    lab.until(14.9)
+    lab.call(lab.host.fail, "cut off")
+    lab.until(15.1)
+    lab.stop_manager()
+    lab.until(30)
+    assert names.ANNOTATION_RECEIPT_HOOK in machine.get()["metadata"]["annotations"]
+
+    rig.cluster.faults.add(Rule(Fail(403), verb="patch", resource="machines"))
+    assert rig.run("unhook -A").exit_code == 1
+    rig.cluster.faults.clear()
+    assert rig.run("unhook -A").exit_code == 0
+    assert [key for key in machine.get()["metadata"]["annotations"] if ".hook." in key] == [foreign_hook]
+    machine.annotate({foreign_hook: None})
+    lab.until(33)
+    assert machine.find() is None
