@@ -151,6 +151,8 @@ class Controls:
 
     async def _perform(self, act: OperatorAction) -> None:
         self._feed.act(act.command)
+        if act.on_host is not None:
+            act.on_host()
         try:
             await _change_object(self._client, act)
         except ApiError as error:

@@ -6,6 +6,7 @@ and names from the board, so they stay true when the visitor interferes.
 
 from __future__ import annotations
 
+from collections.abc import Callable
 from datetime import date, datetime, timedelta
 from typing import Final
 
@@ -15,6 +16,7 @@ from fivespot.controllers.scheduledmachineset import SETS
 from fivespot.lending.health import Code, State
 from fivespot.lending.kinds import SCHEDULED_MACHINES
 from fivespot.runtime import Resource
+from fivespot.testing.clusterapi import SimulatedHosts
 from fivespot.views.summaries import LendingSummary
 from fivespot.views.wording import listed
 
@@ -56,15 +58,18 @@ def scenario(today: date) -> Scenario:
     pilot = _SERVERS[: len(_OWNERS)]
     all_hosts = {"spec": {"hosts": [_host(name) for name in _SERVERS]}}
     start = monday(18, 50)
+    hosts = SimulatedHosts()
+    late_host = hosts[_address_of(_LATE_SERVER)]
     return Scenario(
+        hosts=hosts,
         start=start,
         past=timedelta(days=7),
         bodies=[_schedule(), _set(pilot)],
         actions=[
             OperatorAction(monday(18, 30), "kubectl apply -f lab.yaml", SETS, _SET, all_hosts),
             _keep_server(monday(21, 30), until=tuesday(12, 0)),
-            _set_teardown(tuesday(6, 44), "Never", "stops answering"),
-            _set_teardown(tuesday(17, 0), "Succeed", "answers again"),
+            _set_teardown(tuesday(6, 44), "Never", "loses its network", lambda: late_host.fail("cut off")),
+            _set_teardown(tuesday(17, 0), "Succeed", "answers again", late_host.recover),
         ],
         idle=[(monday(19, 12), monday(21, 27)), (monday(21, 44), tuesday(6, 42))],
         example_machine=_LATE_SERVER,
@@ -98,7 +103,7 @@ def _set(servers: tuple[str, ...]) -> tuple[Resource, Json]:
         "schedule": {"apiVersion": HOURS.api_version, "kind": HOURS.kind, "name": _SCHEDULE},
         "gracefulShutdownTimeout": "2m",
         "nodeDrainTimeout": "10m",
-        "handback": {"deadline": "0s", "onScheduleFailure": "HandBack"},
+        "handback": {"deadline": "0s", "onScheduleFailure": "HandBack", "enforceOnHost": True},
         "bootstrapSpec": embedded_spec(STAND_INS.bootstrap, {"version": "v1.34.4+k0s.0"}),
         "infrastructureSpec": embedded_spec(STAND_INS.machine, {"deleteAfterSeconds": 60}),
     }
@@ -108,8 +113,12 @@ def _set(servers: tuple[str, ...]) -> tuple[Resource, Json]:
 def _host(name: str) -> Json:
     index = _SERVERS.index(name)
     # Each server takes a little longer to join than the one before, so that the visitor sees the count rise.
-    infrastructure = {"address": f"198.51.100.{index + 1}", "createAfterSeconds": 90 + 5 * index}
+    infrastructure = {"address": _address_of(name), "createAfterSeconds": 90 + 5 * index}
     return {"name": name, "owners": {"users": [_owner_of(name)]}, "infrastructure": infrastructure}
+
+
+def _address_of(server: str) -> str:
+    return f"198.51.100.{_SERVERS.index(server) + 1}"
 
 
 def _owner_of(server: str) -> str:
@@ -123,19 +132,25 @@ def _keep_server(at: datetime, *, until: datetime) -> OperatorAction:
     return OperatorAction(at, command, SCHEDULED_MACHINES, _KEPT_SERVER, change)
 
 
-def _set_teardown(at: datetime, outcome: str, event: str) -> OperatorAction:
+def _set_teardown(at: datetime, outcome: str, event: str, on_host: Callable[[], None]) -> OperatorAction:
     """Tell the simulated infrastructure provider how its clean-up of the late server ends."""
     change = {"spec": {"delete": outcome}}
-    return OperatorAction(at, f"# the simulated server {_LATE_SERVER} {event}", STAND_INS.machine, _LATE_SERVER, change)
+    remark = f"# the simulated server {_LATE_SERVER} {event}"
+    return OperatorAction(at, remark, STAND_INS.machine, _LATE_SERVER, change, on_host)
 
 
 def _servers(board: Board) -> list[LendingSummary]:
     return [row for row in board.machines.values() if row.name in _SERVERS]
 
 
-def _share(board: Board, state: State) -> str:
+def _lent(board: Board) -> str:
     servers = _servers(board)
-    return f"{sum(row.health.state is state for row in servers)} of {len(servers)} servers"
+    return f"{sum(row.health.state is State.UP for row in servers)} of {len(servers)} servers"
+
+
+def _back(board: Board) -> str:
+    servers = _servers(board)
+    return f"{sum(row.health.back for row in servers)} of {len(servers)} servers"
 
 
 def _before_the_night(board: Board) -> str:
@@ -146,24 +161,27 @@ def _before_the_night(board: Board) -> str:
 
 
 def _joining(board: Board) -> str:
-    return f"The schedule opened at 19:00, and {_share(board, State.UP)} have joined the cluster."
+    return f"The schedule opened at 19:00, and {_lent(board)} have joined the cluster."
 
 
 def _kept_by_owner(board: Board) -> str:
     return (
         f"{_owner_of(_KEPT_SERVER)} needs {_KEPT_SERVER} tonight, and takes it back. "
-        f"{_share(board, State.UP)} work on through the night."
+        f"{_lent(board)} work on through the night."
     )
 
 
 def _handing_back(board: Board) -> str:
-    return f"The drain begins at 06:48, to be done by 07:00. Back: {_share(board, State.DOWN)}."
+    return (
+        "The drain begins at 06:48. Then a guard on each server stops what is left, and confirms that it is free. "
+        f"Back: {_back(board)}."
+    )
 
 
 def _morning(board: Board) -> str:
     late = [f"{row.name} (owner {board.owners(row)})" for row in _servers(board) if row.health.problem(Code.LATE)]
-    return f"{_share(board, State.DOWN)} are back. Late: {listed(late) or 'none'}."
+    return f"{_back(board)} are back. Late: {listed(late) or 'none'}."
 
 
 def _afterwards(board: Board) -> str:
-    return f"The lab goes on night after night; space skips ahead. Lent: {_share(board, State.UP)}."
+    return f"The lab goes on night after night; space skips ahead. Lent: {_lent(board)}."

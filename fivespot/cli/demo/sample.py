@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import json
 from collections.abc import Callable, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from datetime import date, datetime, timedelta
 from typing import Any, Final
 
@@ -14,7 +14,7 @@ from fivespot.lending.kinds import SCHEDULED_MACHINES
 from fivespot.providers.registry import shipped_resource
 from fivespot.runtime import Key, Resource
 from fivespot.schedule import load_zone
-from fivespot.testing.clusterapi import KindFamily
+from fivespot.testing.clusterapi import KindFamily, SimulatedHosts
 from fivespot.testing.clusterapi.core import MACHINES
 
 Json = dict[str, Any]
@@ -48,6 +48,7 @@ class OperatorAction:
 
     :param command: the command that does the same.
     :param change: merge patch of the object; None deletes it.
+    :param on_host: what happens to a simulated server at the same time.
     """
 
     at: datetime
@@ -55,6 +56,7 @@ class OperatorAction:
     resource: Resource
     name: str
     change: Json | None
+    on_host: Callable[[], None] | None = None
 
     @property
     def key(self) -> Key:
@@ -83,6 +85,7 @@ class Scenario:
     :param past: how long the controllers have run the objects by ``start``.
     :param idle: the beginning and end of each period that is skipped.
     :param chapters: its story; without one, the board shows the guided tour.
+    :param hosts: the simulated servers, which imitate the guard.
     """
 
     start: datetime
@@ -92,6 +95,7 @@ class Scenario:
     past: timedelta = timedelta()
     idle: Sequence[tuple[datetime, datetime]] = ()
     chapters: Sequence[Chapter] = ()
+    hosts: SimulatedHosts = field(default_factory=SimulatedHosts)
 
 
 def last_monday(today: date) -> date:

@@ -113,7 +113,7 @@ async def _main(options: DemoOptions) -> None:
         fleet = (scheduledcapacity.definition(), scheduledmachineset.definition())
         await cluster.install(grant_definition(), *fleet, pool_definition())
         optional = [shipped_provider(kind) for kind in SHIPPED if kind not in REQUIRED]
-        system = EmbeddedSystem(cluster, more_families=(STAND_INS,), providers=optional)
+        system = EmbeddedSystem(cluster, more_families=(STAND_INS,), providers=optional, hosts=scenario.hosts)
         await stack.enter_async_context(system)
         await system.add_cluster(NAMESPACE)
         manager = await stack.enter_async_context(system.manager(timings=_RARE_CLOCK_CHECKS if scenario.past else None))

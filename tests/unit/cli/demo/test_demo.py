@@ -119,6 +119,7 @@ def test_the_lab_is_lent_for_a_night_and_the_late_server_is_named_with_its_owner
     with demo(tmp_path, "--scenario", "lab", "--speed", "3600") as running:
         read_until(running, r"Mon 19:.*ScheduledMachineSet/lab .*40 of 40")
         read_until(running, r"Mon 21:.*ScheduledMachine/lab-3 +Inactive \(Reclaimed\).*genomics@example.com")
+        read_until(running, r"Tue 06:4.*ScheduledMachine/lab-40 +confirmed free")
         read_until(running, r"Tue 07:00.*ScheduledMachine/lab-24 .*HandbackOverdue")
         morning = read_until(running, r"Tue 07:01.*39 of 40.*")[0]
         assert re.findall(r"lab-\d+|\w+@example.com", morning) == ["lab-24", "imaging@example.com"]
