@@ -10,6 +10,8 @@ from fivespot.api import Reason
 from fivespot.contract.history import read_history
 from fivespot.contract.history_update import Facts, added, advance
 from fivespot.contract.late import late_reason
+from fivespot.lending.controls import Want
+from fivespot.lending.deadline import SLACK
 from fivespot.runtime import Metrics
 
 from ..decide.late import Timeliness
@@ -19,6 +21,7 @@ from ..observe.snapshot import Snapshot
 
 _DRAINING: Final = ("WaitingForPreDrainHook", "DrainingNode", "WaitingForVolumeDetach")
 """Reasons of the Machine's condition Deleting."""
+_WITHOUT_DEADLINE: Final = (Want.RECLAIMED, Want.TAKEN_BACK, Want.DISABLED)
 
 
 def with_history(snapshot: Snapshot, plan: Plan, times: Timeliness, status: dict[str, Any]) -> dict[str, Any]:
@@ -45,6 +48,7 @@ def with_history(snapshot: Snapshot, plan: Plan, times: Timeliness, status: dict
         # Leftovers, and a Machine that only status names, do not take back a hand-back that has begun.
         leaving=exists and (machine is None or machine.deleting or DeleteMachine in map(type, plan.steps)),
         draining=machine is not None and machine.deleting_reason in _DRAINING,
+        unwatched=not exists and _unwanted_during_outage(snapshot, plan),
         missed=times.missed is not None,
         returned=times.returned,
         requested=stored.start_requested,
@@ -55,6 +59,27 @@ def with_history(snapshot: Snapshot, plan: Plan, times: Timeliness, status: dict
     )
     status["history"] = advance(stored.history, facts)
     return status
+
+
+def _unwanted_during_outage(snapshot: Snapshot, plan: Plan) -> bool:
+    """B14.11: whether this manager found a lent machine unwanted when it began to lead.
+
+    Without a deadline, status does not tell when it had to go. That may have been seconds or days before.
+    """
+    stored = snapshot.stored
+    without_deadline = plan.want in _WITHOUT_DEADLINE or (plan.want is Want.INACTIVE and snapshot.spec.handback is None)
+    # A booking becomes a reclaim at its start, and that start is a deadline.
+    booked = stored.booked_from is not None and stored.booked_from <= snapshot.now
+    if not without_deadline or booked or stored.shutdown_requested is None:
+        return False
+    # Stored instants are rounded down to the second, so this can be just below zero.
+    led_before_shutdown = snapshot.leading_for - (snapshot.now - stored.shutdown_requested).total_seconds()
+    if not -1 <= led_before_shutdown <= SLACK.total_seconds():
+        return False
+    history = read_history(stored.history)
+    if history is None or history.current is None:
+        return False
+    return (snapshot.now - history.current.wanted).total_seconds() > snapshot.leading_for + 1
 
 
 class HistoryCounters:
