@@ -15,7 +15,7 @@ MUTANTS = {
     "forgets a missing receipt": ("said_back", 4, (host, "_is_gone", lambda evidence, facts: False)),
     "gives the host no time": ("free_on_time", 11, (host_time, "_stop_time", lambda *_: None)),
     "stops too early": ("stopped_early", 4, (host_time, "STOP_AHEAD", timedelta(minutes=5))),
-    "reads no receipt": ("false_alarm", 4, (host, "receipt_of", lambda machine: None)),
+    "reads no receipt": ("receipt_shown", 4, (host, "receipt_of", lambda machine: None)),
 }
 DAYS = {
     4: "a clean-up misses a guarded server",
