@@ -1,7 +1,7 @@
-"""Test hosts in namespaces, and a cluster that they join with a real kubeadm, kubelet and containerd."""
+"""Test hosts in namespaces, and a cluster that they join with a real systemd, kubeadm, kubelet and containerd."""
 
 from .cluster import NAMESPACE, HostCluster
-from .host import Host
+from .host import Distribution, Host
 from .programs import IMAGE, KUBELET, prepare, unavailable
 
-__all__ = ["IMAGE", "KUBELET", "NAMESPACE", "Host", "HostCluster", "prepare", "unavailable"]
+__all__ = ["IMAGE", "KUBELET", "NAMESPACE", "Distribution", "Host", "HostCluster", "prepare", "unavailable"]

@@ -24,9 +24,9 @@ from fivespot.testing.clusterapi import SIMULATED, cluster_bodies, is_usable
 from harness import MANIFESTS, SERVICE_ACCOUNT, SYSTEM_NAMESPACE, ManagerProcess, install
 from harness.wait import eventually
 
-from . import provider
+from . import k0s, provider
 from .agent import SHARED, deploy_agent
-from .host import Host
+from .host import Distribution, Host
 from .network import LOOPBACK, Relay, tunnel
 from .plane import JoinableControlPlane
 from .programs import KUBELET, prepare
@@ -45,6 +45,7 @@ class HostCluster:
     """All of it except fivespot's manager, as a context manager. It is its own workload cluster, ``default/prod``.
 
     Args:
+        hosts: the distribution of each host, or a number of hosts with kubeadm.
         agent: install the agent of emergency reclaim too.
         installed: whether fivespot's manifests are applied; if not, the cluster knows nothing of fivespot.
         shared: further folders that the hosts can read; :meth:`on_host` says where.
@@ -52,16 +53,23 @@ class HostCluster:
 
     def __init__(
         self,
-        hosts: int = 1,
+        hosts: int | Sequence[Distribution] = 1,
         *,
         agent: bool = False,
         installed: bool = True,
         shared: Sequence[Path] = (),
         say: Say = say_to_stderr,
     ) -> None:
-        self._count, self._agent, self._installed, self._say = hosts, agent, installed, say
+        self._distributions = [Distribution.KUBEADM] * hosts if isinstance(hosts, int) else hosts
+        self._agent = agent
+        self._installed = installed
+        self._say = say
         self._shared = (*(SHARED if agent else ()), *shared)
-        crds = [*(read_crds(MANIFESTS / "crds") if installed else ()), *SIMULATED.definitions(), provider.definition()]
+        crds = [
+            *(read_crds(MANIFESTS / "crds") if installed else ()),
+            *SIMULATED.definitions(),
+            *provider.definitions(),
+        ]
         self.plane = JoinableControlPlane(crds=crds, say=say)
         self.hosts: list[Host] = []
 
@@ -81,9 +89,10 @@ class HostCluster:
                 plane.kubectl("scale", "deployment", "--all", "--replicas=0", "--namespace", SYSTEM_NAMESPACE)
             if self._agent:
                 deploy_agent(plane)
-            for number in range(1, self._count + 1):
+            for number, distribution in enumerate(self._distributions, start=1):
                 host = Host(
                     number,
+                    distribution,
                     programs=programs,
                     key=key,
                     api_port=port,
@@ -109,7 +118,7 @@ class HostCluster:
 
     def failed(self) -> str | None:
         """Return the process that ended unexpectedly, with the end of its log; None while all run."""
-        for child in (self._provider, *(host.child for host in self.hosts)):
+        for child in (self._provider, *(host.child for host in self.hosts if host.is_on)):
             if not child.running:
                 return f"{child.name} ended; the end of {child.log}:\n{child.tail()}"
         return self.plane.failed()
@@ -124,9 +133,14 @@ class HostCluster:
 
     def scheduled_machine(self, host: Host, schedule: Json, **spec: Any) -> Json:
         """Return a ScheduledMachine of a host's name that lends it, with ``spec`` added."""
-        # Preflight looks for systemd, kernel modules and writable cgroups.
-        bootstrap = {"joinConfiguration": {"skipPhases": ["preflight"]}}
-        login = {"address": LOOPBACK, "port": host.ssh_port, "sshKeyRef": {"name": _KEY}}
+        infrastructure: Json = {"address": LOOPBACK, "port": host.ssh_port, "sshKeyRef": {"name": _KEY}}
+        if host.distribution is Distribution.K0S:
+            bootstrap: Json = {"kind": k0s.WORKER_CONFIGS.kind, "spec": {}}
+            infrastructure["cleanUpCommands"] = list(k0s.CLEAN_UP_COMMANDS)
+        else:
+            # This check looks at the machine's kernel. The others stay: they refuse a host that was not cleaned up.
+            registration = {"ignorePreflightErrors": ["SystemVerification"]}
+            bootstrap = {"kind": "KubeadmConfig", "spec": {"joinConfiguration": {"nodeRegistration": registration}}}
         kind = provider.SSH_MACHINES
         return {
             "apiVersion": names.API_VERSION,
@@ -137,12 +151,8 @@ class HostCluster:
                 "schedule": schedule,
                 "gracefulShutdownTimeout": "0s",
                 "machineTemplate": {"version": f"v{KUBELET}"},
-                "bootstrapSpec": {
-                    "apiVersion": "bootstrap.cluster.x-k8s.io/v1beta2",
-                    "kind": "KubeadmConfig",
-                    "spec": bootstrap,
-                },
-                "infrastructureSpec": {"apiVersion": kind.api_version, "kind": kind.kind, "spec": login},
+                "bootstrapSpec": {"apiVersion": "bootstrap.cluster.x-k8s.io/v1beta2", **bootstrap},
+                "infrastructureSpec": {"apiVersion": kind.api_version, "kind": kind.kind, "spec": infrastructure},
                 **spec,
             },
         }

@@ -1,4 +1,7 @@
-"""A test host: sshd, containerd, kubeadm and a kubelet in namespaces of their own. ``files/boot`` sets it up."""
+"""A test host: systemd, sshd, containerd and a kubelet in namespaces of their own, and the faults that it can have.
+
+``files/assemble`` makes its disk and network once, and ``files/boot`` runs whenever it is switched on.
+"""
 
 from __future__ import annotations
 
@@ -7,6 +10,7 @@ import shutil
 import socket
 import subprocess
 from collections.abc import Sequence
+from enum import StrEnum
 from pathlib import Path
 from typing import Self
 
@@ -15,26 +19,43 @@ from controlplane.process import Child, Watchdog, await_ready
 
 from .network import LOOPBACK, Relay, connected, socket_in
 from .programs import UNSHARE
-from .ssh import make_key, ssh_command
+from .ssh import make_key
 
-_BOOT = Path(__file__).with_name("files") / "boot"
+_ASSEMBLE = Path(__file__).with_name("files") / "assemble"
 _SSH_PORT = 22
+_HTTPS_PORT = 443
+_KUBELET_PORT = 10250
+_HOST_ENVIRONMENT = (
+    "env",
+    "--ignore-environment",
+    "PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin",
+    "LD_LIBRARY_PATH=/opt/programs/lib",
+    "GOGC=400",
+)
+
+
+class Distribution(StrEnum):
+    """What a host has installed to join a cluster. Its k0s is an imitation."""
+
+    KUBEADM = "kubeadm"
+    K0S = "k0s"
 
 
 class Host:
-    """One host, as a context manager. When its first process ends, the kernel removes all the rest.
+    """One host, as a context manager. When its first processes end, the kernel removes all the rest.
 
     Args:
         key: the private key with which root logs in.
         api_port: the one port of this machine's loopback that the host reaches: on its own loopback, and for Pods as
             the Service ``kubernetes``.
-        folder: gets the host's log, ``NAME.log``, which holds that of containerd and the kubelet.
+        folder: gets the host's log, ``NAME.log``, which holds those of all its services.
         shared: folders of this machine that it can read, as ``/opt/shared/0`` and so on.
     """
 
     def __init__(
         self,
         number: int,
+        distribution: Distribution,
         *,
         programs: Path,
         key: Path,
@@ -48,17 +69,13 @@ class Host:
         """The address of its Node, which exists in its own network only."""
         self._programs, self._key, self._api_port = programs, key, api_port
         self._folder = folder / self.name
-        command = [
-            *UNSHARE,
-            "sh",
-            str(_BOOT),
-            str(self._folder),
-            str(programs),
-            self.name,
-            self.address,
-            *map(str, shared),
-        ]
-        self.child = Child(self.name, command, log=folder / f"{self.name}.log", watchdog=watchdog)
+        self.distribution = distribution
+        self.is_on = False
+        arguments = (_ASSEMBLE, self._folder, programs, self.name, self.address, distribution, *shared)
+        log = folder / f"{self.name}.log"
+        self._hardware = Child(self.name, [*UNSHARE, "sh", *map(str, arguments)], log=log, watchdog=watchdog)
+        self.child = Child(self.name, [], log=log, watchdog=watchdog)
+        """The parent of its process 1, while it is on."""
 
     def __enter__(self) -> Self:
         keys = self._folder / "etc" / "ssh"
@@ -67,14 +84,14 @@ class Host:
         make_key(self._programs, keys / "host_key")
         shutil.copy(self._key.with_suffix(".pub"), keys / "authorized_keys")
         with contextlib.ExitStack() as stack:
-            self.child.start()
-            stack.callback(self.child.kill)
-            # Not by a connection: at first the process is still in this machine's network.
-            await_ready(self.child, lambda: "Server listening" in self.child.log.read_text(errors="replace"))
-            self._network = Path(f"/proc/{self.child.pid}/ns/net")
+            stack.callback(self._hardware.kill)
+            _start(self._hardware, "test host: assembled")
+            self._network = Path(f"/proc/{self._hardware.pid}/ns/net")
+            stack.callback(self.power_off)
+            self.power_on()
             inward = Relay(socket.socket(), (LOOPBACK, 0), lambda _: self.connect(_SSH_PORT))
             stack.callback(inward.close)
-            for api in ((LOOPBACK, self._api_port), (SERVICE_ADDRESS, 443)):
+            for api in ((LOOPBACK, self._api_port), (SERVICE_ADDRESS, _HTTPS_PORT)):
                 outward = Relay(socket_in(self._network), api, lambda _: connected(socket.socket(), self._api_port))
                 stack.callback(outward.close)
             self.ssh_port = inward.port
@@ -90,10 +107,56 @@ class Host:
         return connected(socket_in(self._network), port)
 
     def run(self, script: str) -> str:
-        """Run a shell script on the host and return its output.
+        """Run a shell script as root at the host's console, which needs no network, and return its output.
 
         Raises:
             subprocess.CalledProcessError: it failed.
+            RuntimeError: the host is off.
         """
-        command = ssh_command(self._programs, address=LOOPBACK, port=self.ssh_port, key=self._key)
-        return subprocess.check_output(command, input=script, text=True, timeout=60)
+        processes = f"--pid=/proc/{self.child.pid}/ns/pid_for_children"
+        command = [*_enter(self.child), "--ipc", processes, *_HOST_ENVIRONMENT, "sh", "-e"]
+        return subprocess.check_output(command, input=script, text=True, timeout=120, start_new_session=True)
+
+    def power_on(self) -> None:
+        """Boot from the disk as it was left, and return when containerd and sshd run."""
+        unshare = ("unshare", "--mount", "--pid", "--ipc", "--fork", "--kill-child")
+        self.child.command = [*_enter(self._hardware), *_HOST_ENVIRONMENT, *unshare, "/opt/host/boot"]
+        _start(self.child, "test host: booted")
+        self.is_on = True
+
+    def power_off(self) -> None:
+        """Cut the power: every process ends without warning, and the disk stays."""
+        self.is_on = False
+        self.child.kill()
+
+    def cut_off(self) -> None:
+        """Drop every packet between the host and the cluster, so that both sides wait in vain, until ``reconnect``."""
+        ports = f"{{ {_SSH_PORT}, {_HTTPS_PORT}, {_KUBELET_PORT}, {self._api_port} }}"
+        rules = f"type filter hook input priority 0; tcp dport {ports} drop; tcp sport {ports} drop;"
+        self.run(f"nft 'table ip cut_off {{ chain input {{ {rules} }}; }}'")
+
+    def reconnect(self) -> None:
+        """Let packets pass again."""
+        self.run("nft delete table ip cut_off")
+
+    def set_clock(self, *, ahead: int) -> None:
+        """Make the clock wrong by some seconds, for the programs that start from now on.
+
+        Linux has one wall clock for all namespaces, so libfaketime shifts what the C library reports. Programs in Go,
+        such as the kubelet, ask the kernel and keep the right time.
+        """
+        self.run(f"echo {ahead:+d} >/etc/faketimerc; echo /opt/programs/lib/libfaketime.so.1 >/etc/ld.so.preload")
+
+
+def _enter(child: Child) -> list[str]:
+    """Return the start of a command that runs with the files, the network and the host name of a process."""
+    if child.pid is None:
+        raise RuntimeError(f"{child.name} is off")
+    return ["nsenter", f"--target={child.pid}", "--mount", "--net", "--uts"]
+
+
+def _start(child: Child, ready_line: str) -> None:
+    """Start a process, and wait until it adds a line to the log."""
+    logged = child.log.stat().st_size if child.log.exists() else 0
+    child.start()
+    await_ready(child, lambda: ready_line.encode() in child.log.read_bytes()[logged:])

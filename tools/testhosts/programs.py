@@ -28,7 +28,22 @@ IMAGE = "localhost/busybox:test"
 """The only image of a host, which no registry has. It serves as the sandbox image too."""
 UNSHARE = ("unshare", "--net", "--mount", "--pid", "--uts", "--ipc", "--fork", "--kill-child")
 
-_PACKAGES = ("busybox-static", "containerd", "containernetworking-plugins", "openssh-client", "openssh-server", "runc")
+_PACKAGES = {
+    "busybox-static": ("bin/busybox",),
+    "containerd": ("bin/containerd", "bin/containerd-shim-runc-v2", "bin/ctr"),
+    "containernetworking-plugins": ("cni/bridge", "cni/host-local", "cni/loopback"),
+    "curl": ("bin/curl",),
+    "libfaketime": (),
+    "mawk": ("bin/mawk",),
+    "nftables": ("bin/nft",),
+    "openssh-client": ("bin/ssh", "bin/ssh-keygen"),
+    "openssh-server": ("bin/sshd",),
+    "procps": ("bin/pgrep", "bin/pkill", "bin/ps"),
+    "runc": ("bin/runc",),
+    "systemd": ("systemd/systemd", "systemd/systemctl"),
+}
+"""Debian's packages, and where in the cache the programs go that are taken from each."""
+_LIBRARIES = ("lib*.so.*", "systemd/lib*.so", "faketime/lib*.so.*")
 _APPLETS = ("cat", "echo", "hostname", "ls", "ps", "sh", "sleep")
 _KUBELET_SKEW = 3
 """The number of minor releases by which a kubelet may be older than the API server."""
@@ -38,7 +53,8 @@ def unavailable() -> str | None:
     """Return why test hosts cannot run on this machine, with the remedy; None if they can."""
     if sys.platform != "linux" or os.geteuid() != 0:
         return "test hosts need root on Linux, for their namespaces and mounts; run the command with sudo"
-    needed = ["unshare", "pivot_root", "ip", *(() if _installed().is_file() else ("apt-get", "dpkg-deb", "micromamba"))]
+    installers = () if _installed().is_file() else ("apt-get", "dpkg-deb", "micromamba")
+    needed = ["unshare", "nsenter", "pivot_root", "ip", *installers]
     if missing := [name for name in needed if shutil.which(name) is None]:
         return f"test hosts need {', '.join(missing)} on PATH; see docs/guides/demo.md"
     kubernetes = kubernetes_version()
@@ -66,7 +82,7 @@ def prepare(say: Say = say_to_stderr) -> Path:
 
 
 def host_programs(say: Say = say_to_stderr) -> Path:
-    """Return the folder with ``bin``, ``lib``, ``cni`` and ``image.tar``, filling it if necessary."""
+    """Return the folder with ``bin``, ``lib``, ``cni``, ``systemd`` and ``image.tar``, filling it if necessary."""
     what = f"the programs of test hosts from Debian's packages and conda-forge (kubelet {KUBELET})"
     image = _installed()
     return build_once(image, what, "half a minute", partial(_install, image), lock="hosts", say=say).parent
@@ -100,16 +116,16 @@ def _install(image: Path) -> None:
         _run(
             "micromamba", "create", "--yes", "--prefix", conda, "--channel", "conda-forge", f"kubernetes-node={KUBELET}"
         )
-        programs = ("busybox", "containerd", "containerd-shim-runc-v2", "ctr", "runc", "ssh", "ssh-keygen", "sshd")
-        wanted = {
-            "bin": [conda / "bin" / "kubelet", conda / "bin" / "kubeadm", *(_find(debian, name) for name in programs)],
-            "cni": [_find(debian, name) for name in ("bridge", "host-local", "loopback")],
-            "lib": [path for path in debian.glob("**/lib/*-linux-gnu*/lib*.so.*") if path.is_file()],
-        }
-        for folder, files in wanted.items():
-            (target / folder).mkdir(exist_ok=True)
-            for file in files:
-                shutil.copy(file, target / folder)
+        wanted = {f"bin/{name}": conda / "bin" / name for name in ("kubelet", "kubeadm")}
+        wanted |= {path: _find(debian, Path(path).name) for paths in _PACKAGES.values() for path in paths}
+        # From release 255 on, systemd starts services through this program.
+        wanted |= {f"systemd/{file.name}": file for file in debian.glob("usr/lib/systemd/systemd-executor")}
+        for pattern in _LIBRARIES:
+            libraries = debian.glob(f"**/lib/*-linux-gnu*/{pattern}")
+            wanted |= {f"lib/{file.name}": file for file in libraries if file.is_file()}
+        for path, file in wanted.items():
+            (target / path).parent.mkdir(exist_ok=True)
+            shutil.copy(file, target / path)
         (scratch / image.name).write_bytes(_image((target / "bin" / "busybox").read_bytes()))
         (scratch / image.name).replace(image)
 
@@ -134,7 +150,7 @@ def _unpack_debian(scratch: Path) -> Path:
 
 
 def _find(root: Path, name: str) -> Path:
-    for folder in ("usr/bin", "usr/sbin", "bin", "usr/lib/cni"):
+    for folder in ("usr/lib/systemd", "lib/systemd", "usr/bin", "usr/sbin", "bin", "usr/lib/cni"):
         if (root / folder / name).is_file():
             return root / folder / name
     raise BuildFailed(f"none of the packages {', '.join(_PACKAGES)} has the program {name}")

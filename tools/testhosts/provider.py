@@ -27,6 +27,7 @@ from fivespot.runtime import (
     Change,
     Controller,
     Key,
+    Manager,
     ManagerContext,
     Object,
     Resource,
@@ -38,6 +39,7 @@ from fivespot.runtime import (
 )
 from fivespot.runtime.crd import CrdVersion, crd, preserve_unknown_fields
 
+from . import k0s
 from .ssh import ssh_command
 
 SSH_MACHINES = Resource("infrastructure.cluster.x-k8s.io", "v1beta2", "sshmachines", "SSHMachine")
@@ -81,15 +83,18 @@ RunScript = Callable[[SSHMachineSpec, str, str], Awaitable[str]]
 """Runs a script, given the machine and its private key."""
 
 
-def definition() -> dict[str, Any]:
-    """Return the CustomResourceDefinition."""
-    kind = SSH_MACHINES
+def definitions() -> list[dict[str, Any]]:
+    """Return the CustomResourceDefinitions of the kinds that this process serves."""
+    return [_definition(SSH_MACHINES, SSHMachine), _definition(k0s.WORKER_CONFIGS, k0s.K0sWorkerConfig)]
+
+
+def _definition(kind: Resource, model: type[BaseModel]) -> dict[str, Any]:
     return crd(
         group=kind.group,
         kind=kind.kind,
         plural=kind.plural,
         singular=kind.kind.lower(),
-        versions=[CrdVersion(kind.version, SSHMachine)],
+        versions=[CrdVersion(kind.version, model)],
         categories=["cluster-api"],
         labels={"cluster.x-k8s.io/v1beta2": kind.version},
     )
@@ -184,20 +189,24 @@ def _infrastructure_of(change: Change) -> Iterable[Key]:
 def build(run_script: RunScript, context: ManagerContext) -> Controller:
     """Build the controller."""
     reconciler = SSHMachineReconciler(context, run_script)
-    controller = context.controller("sshmachine", reconciler, timeout=300)
+    controller = context.controller("sshmachine", reconciler, workers=32, timeout=300)
     controller.watches(reconciler.objects)
     controller.watches(reconciler.machines, _infrastructure_of)
     return controller
 
 
 def main() -> None:
-    """Run the provider until SIGTERM."""
+    """Run the provider, and the bootstrap provider for k0s, until SIGTERM."""
     parser = argparse.ArgumentParser(description="Provisions SSHMachines on test hosts.")
     parser.add_argument("--kubeconfig", required=True)
     parser.add_argument("--programs", type=Path, required=True, help="the folder of the test hosts' programs")
     given = parser.parse_args()
-    factory = partial(build, partial(over_ssh, given.programs))
-    run(lambda manager: manager.add(factory), name="ssh-provider", kubeconfig=given.kubeconfig, log_format="text")
+
+    def add_controllers(manager: Manager) -> None:
+        manager.add(partial(build, partial(over_ssh, given.programs)))
+        manager.add(k0s.build)
+
+    run(add_controllers, name="ssh-provider", kubeconfig=given.kubeconfig, log_format="text")
 
 
 if __name__ == "__main__":

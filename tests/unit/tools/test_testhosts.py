@@ -33,7 +33,7 @@ async def live_and_die(cluster, *, missing=None, clean_up_fails=False):
             raise provider.ScriptFailed("connection refused")
         return "host-1\n"
 
-    await cluster.install(provider.definition(), *core_definitions())
+    await cluster.install(*provider.definitions(), *core_definitions())
     await client.create(SECRETS, body(SECRETS, data={"value": "cnVuY21kOiBbam9pbl0="}))  # runcmd: [join]
     reference = {"apiGroup": provider.SSH_MACHINES.group, "kind": "SSHMachine", "name": KEY.name}
     bootstrap = {"configRef": reference} if missing == "bootstrap data" else {"dataSecretName": KEY.name}
