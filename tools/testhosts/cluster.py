@@ -133,10 +133,14 @@ class HostCluster:
 
     def scheduled_machine(self, host: Host, schedule: Json, **spec: Any) -> Json:
         """Return a ScheduledMachine of a host's name that lends it, with ``spec`` added."""
-        infrastructure: Json = {"address": LOOPBACK, "port": host.ssh_port, "sshKeyRef": {"name": _KEY}}
+        infrastructure = {
+            "address": LOOPBACK,
+            "port": host.ssh_port,
+            "sshKeyRef": {"name": _KEY},
+            "cleanUpCommands": host.distribution.clean_up_commands,
+        }
         if host.distribution is Distribution.K0S:
             bootstrap: Json = {"kind": k0s.WORKER_CONFIGS.kind, "spec": {}}
-            infrastructure["cleanUpCommands"] = list(k0s.CLEAN_UP_COMMANDS)
         else:
             # This check looks at the machine's kernel. The others stay: they refuse a host that was not cleaned up.
             registration = {"ignorePreflightErrors": ["SystemVerification"]}

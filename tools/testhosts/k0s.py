@@ -26,12 +26,10 @@ from fivespot.runtime import (
 from fivespot.runtime.crd import preserve_unknown_fields
 
 WORKER_CONFIGS = Resource("bootstrap.cluster.x-k8s.io", "v1beta2", "k0sworkerconfigs", "K0sWorkerConfig")
-CLEAN_UP_COMMANDS = ("systemctl stop k0sworker || true", "k0s reset")
-"""What a RemoteMachine runs on a k0s worker. It goes on after a command that fails."""
 
 _SECRETS = Resource("", "v1", "secrets", "Secret")
 _CONFIG_MAPS = Resource("", "v1", "configmaps", "ConfigMap")
-_TOKEN_FILE = "/etc/k0s.token"
+_JOIN_FILE = "/etc/k0s.token"
 
 
 class File(BaseModel):
@@ -61,11 +59,11 @@ class K0sWorkerConfig(BaseModel):
 def cloud_config(spec: K0sWorkerConfigSpec, *, node: str, kubeconfig: str, kubelet_config: str) -> str:
     """Return the bootstrap data of a worker that joins with the given kubeconfig."""
     files = [
-        File(path=_TOKEN_FILE, content=base64.b64encode(kubeconfig.encode()).decode(), permissions="0600"),
+        File(path=_JOIN_FILE, content=base64.b64encode(kubeconfig.encode()).decode(), permissions="0600"),
         File(path="/etc/k0s/kubelet.yaml", content=kubelet_config),
         *spec.files,
     ]
-    arguments = [f"--token-file={_TOKEN_FILE}", *spec.args, f"--kubelet-extra-args=--hostname-override={node}"]
+    arguments = [f"--token-file={_JOIN_FILE}", *spec.args, f"--kubelet-extra-args=--hostname-override={node}"]
     commands = [
         *spec.pre_k0s_commands,
         f"/usr/local/bin/k0s install worker {' '.join(arguments)}",
