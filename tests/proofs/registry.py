@@ -31,6 +31,7 @@ from .comparison.proof import comparison
 from .controller_runtime import controller_runtime
 from .freezes import freezes
 from .fuzz.proof import fuzz
+from .hosts import hosts
 from .install import DEPLOYED, IMAGE, INSTALL, UPGRADE
 from .load_balancer import load_balancer
 from .mutation.proof import mutation
@@ -195,6 +196,13 @@ PROOFS = (
         "one manager writes at a time, and nothing grows.",
         soak,
         3600.0,
+    ),
+    Proof(
+        "hosts",
+        "Judged by `ps`, a guarded host is free by its deadline whatever is down, its owner's containers live, no view "
+        "says more than is known, and it joins again the night after.",
+        hosts,
+        1200.0,
     ),
     IMAGE,
     INSTALL,

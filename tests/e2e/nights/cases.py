@@ -1,0 +1,160 @@
+"""What can happen to a lent host in one night. Each case ends with the join of the night after."""
+
+from __future__ import annotations
+
+import time
+
+from testhosts import NAMESPACE
+from testhosts.tenants import JOB, cluster_processes, stubborn_pods
+
+from .lending import HOUR, Lending
+from .outage import Outage
+
+_JOIN = 130
+"""Time for a host to join while many others do."""
+_RESTART = 25
+"""Time in which systemd tries more than once to start a kubelet."""
+
+
+def ordinary_night(lending: Lending) -> None:
+    lending.begin()
+    lending.close_soon()
+    lending.await_deadline()
+    lending.expect_receipt("drained")
+    lending.next_night()
+
+
+def sshd_down(lending: Lending) -> None:
+    """The provider cannot clean up. The drain uses all of its time, and the host reboots during the day."""
+    lending.begin()
+    _block_drain(lending)
+    lending.host.run("systemctl stop ssh")
+    lending.close_soon()
+    lending.await_deadline()
+    lending.expect_receipt("drained")
+    lending.power_off()
+    lending.power_on()
+    lending.watch_for(_RESTART)
+    lending.next_night()
+
+
+def cut_off(lending: Lending) -> None:
+    """The host has only the time that came with its bootstrap data."""
+    lending.begin(drain_in=_JOIN)
+    _end_cut_off(lending)
+
+
+def deadline_moved_earlier(lending: Lending) -> None:
+    lending.begin()
+    lending.close_soon()
+    _end_cut_off(lending)
+
+
+def deadline_moved_later(lending: Lending) -> None:
+    lending.begin(drain_in=_JOIN)
+    lending.move_close(lending.close + 60)
+    _end_cut_off(lending)
+
+
+def off_and_booted_later(lending: Lending) -> None:
+    lending.begin()
+    lending.close_soon()
+    lending.power_off()
+    lending.await_deadline()
+    lending.expect_not_confirmed()
+    lending.power_on()
+    lending.watch_for(_RESTART)
+    assert lending.host_says_free(), "`fivespot-host status` fails on a host that is free"
+    lending.next_night()
+
+
+def take_back(lending: Lending) -> None:
+    """The owner needs no network. The manager hears of it later, and leaves the host alone for this window."""
+    lending.begin()
+    lending.host.cut_off()
+    lending.busy_until = 0
+    asked = time.time()
+    lending.host.run("fivespot-host take-back")
+    lending.free_from = time.time()
+    lending.findings.append(f"free after {lending.free_from - asked:.0f} s")
+    lending.look()
+    lending.host.reconnect()
+    lending.expect_receipt("take-back")
+    lending.watch_for(_RESTART)
+    assert lending.status.phase == "Inactive", lending.status.message
+    lending.next_night()
+
+
+def guard_turned_off(lending: Lending) -> None:
+    """Neither a guard that is on duty nor one that is left over keeps a lent host from working after a reboot."""
+    lending.begin()
+    _reboot_while_lent(lending)
+    lending.close_soon()
+    lending.await_deadline()
+    lending.expect_receipt("drained")
+    lending.next_night(guarded=False)
+    _reboot_while_lent(lending)
+    lending.watch_for(_RESTART)
+
+
+def cut_off_without_guard(lending: Lending) -> None:
+    """The job outlives the hand-back, until an operator cleans up and says so."""
+    lending.begin(guarded=False)
+    lending.host.cut_off()
+    lending.until(lambda: lending.status.condition("MachineReady").status != "True", "the node is not Ready")
+    lending.end_window()
+    lending.expect_not_confirmed()
+    assert JOB in cluster_processes(lending.host), "nothing should have stopped the job"
+    lending.busy_until = 0
+    lending.host.reconnect()
+    lending.host.run("\n".join(lending.host.distribution.clean_up_commands))
+    lending.fivespot("confirm", lending.name)
+    lending.until(lambda: lending.row().back, "the confirmation counts")
+    lending.next_night(guarded=False)
+
+
+def right_clock(lending: Lending, outage: Outage) -> None:
+    """The outage begins before the drain, and ends after the deadline."""
+    lending.begin()
+    outage.await_other_hosts()
+    lending.close_soon()
+    with outage.lasting(lending):
+        lending.expect_host_to_act_alone()
+        lending.await_deadline()
+    lending.expect_receipt("deadline")
+    lending.next_night()
+
+
+def clock_two_hours_ahead(lending: Lending, outage: Outage) -> None:
+    lending.host.set_clock(ahead=2 * HOUR)
+    right_clock(lending, outage)
+
+
+def clock_two_hours_behind(lending: Lending, outage: Outage) -> None:
+    lending.host.set_clock(ahead=-2 * HOUR)
+    right_clock(lending, outage)
+
+
+def _end_cut_off(lending: Lending) -> None:
+    """Cut the host off until its machine is gone, so that its own time decides and nobody hears of it."""
+    lending.host.cut_off()
+    lending.expect_host_to_act_alone()
+    lending.await_deadline()
+    lending.expect_not_confirmed()
+    assert lending.host_says_free(), "`fivespot-host status` fails on a host that is free"
+    lending.host.reconnect()
+    lending.next_night()
+
+
+def _reboot_while_lent(lending: Lending) -> None:
+    lending.power_off()
+    lending.power_on()
+    lending.await_job()
+
+
+def _block_drain(lending: Lending) -> None:
+    """Start a second stubborn Pod, which the drain evicts and then waits for."""
+    spec = {**stubborn_pods()["spec"]["template"]["spec"], "nodeName": lending.status.node}
+    metadata = {"name": lending.name, "namespace": NAMESPACE}
+    lending.api.create({"apiVersion": "v1", "kind": "Pod", "metadata": metadata, "spec": spec})
+    lending.until(lambda: cluster_processes(lending.host).count(JOB) == 2, "the second Pod runs")
