@@ -69,7 +69,9 @@ class _Rules:
         self.lending = lending = stay.lending
         self.counts = member.counts
         self.lent = Spans([(lending.created, lending.gone)])
-        self.told = (member.free - stay.silent & Spans([(stay.joined, lending.released)])).lasted(PROMPT)
+        # Cluster API links a restored Machine to its Node only once the provider has reported it again.
+        linked = member.free - member.arriving.lately(member.terms.boot)
+        self.told = (linked - stay.silent & Spans([(stay.joined, lending.released)])).lasted(PROMPT)
         """The time in which the host knows what the manager wants."""
         later = [each.created for each in member.notes.lendings if each.name == lending.name]
         self.latest = Spans([(lending.created, min((at for at in later if at > lending.created), default=inf))])
