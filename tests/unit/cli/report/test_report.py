@@ -172,4 +172,4 @@ def test_only_what_was_seen_in_time_is_on_time() -> None:
     assert (total["upOnTime"], total["backOnTime"], total["onTime"]) == (0.7, 0.25, 0.75)
     row = as_text(report, all_namespaces=False).splitlines()[3]
     assert " ".join(row.split()) == "host 2.5 11 1 2 70 % 3 2 ? 4 25 % 2m 1m 2027-01-01"
-    assert as_csv(report).splitlines()[1].split(",")[20:] == ["UTC", "2", "3", "4"]
+    assert as_csv(report).splitlines()[1].split(",")[20:] == ["UTC", "2", "3", "4", "0"]
