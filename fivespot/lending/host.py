@@ -127,6 +127,13 @@ def follow_host(known: Host, facts: HostFacts) -> Host:
     return Host(evidence, tuple(each for each in unconfirmed if each.machine_uid not in facts.settled))
 
 
+def with_inherited(known: Host, inherited: tuple[UnconfirmedHandback, ...]) -> Host:
+    """Add the hand-backs that a deleted name of the server has left in doubt."""
+    by_uid = {handback.machine_uid: handback for handback in (*inherited, *known.unconfirmed)}
+    oldest_first = sorted(by_uid.values(), key=lambda handback: handback.since)
+    return Host(known.evidence, tuple(oldest_first[-_MOST_UNCONFIRMED:]))
+
+
 def has_joined_again(earlier: LentServer, machine: MachineView) -> bool:
     """Whether a Machine has joined from the server of an earlier one."""
     if not _has_joined(machine):

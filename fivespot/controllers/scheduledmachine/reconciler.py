@@ -27,6 +27,7 @@ from .act.announcer import ANNOUNCING, Announcer
 from .act.housekeeper import HOUSEKEEPING, Housekeeper
 from .act.launch_checks import LANES, LaunchChecks
 from .decide.decision import decide
+from .decide.plan import DropFinalizer
 from .decide.run import Ending, Run
 from .evaluation import evaluate
 from .limits.limits import MachineLimits
@@ -188,6 +189,8 @@ class MachineReconciler:
         )
         plan, why = found.plan, found.unanswered
         record.nothing_left |= found.snapshot.answers.nothing_left
+        if obj.head.deleting and DropFinalizer in map(type, plan.steps):
+            self._snapshots.pass_on_doubts(obj.key, found.snapshot)
         if run.rounds:
             plan = replace(plan, events=(*run.decided[1].events, *plan.events))
         error = None if why is None else why.error or StaleReadError(why.why)

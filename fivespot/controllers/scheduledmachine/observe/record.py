@@ -10,6 +10,7 @@ from dataclasses import dataclass, field
 from datetime import datetime
 from typing import Literal, NamedTuple
 
+from fivespot.lending.host_status import UnconfirmedHandback
 from fivespot.runtime.status_writer import StatusRecord
 
 from .snapshot import Refusal
@@ -43,6 +44,7 @@ class Record:
     :ivar spec: the parsed spec, and the ``checksum`` of what it was parsed from.
     :ivar due_since: since when a change that the schedule has announced is awaited.
     :ivar nothing_left: every kind was searched for leftovers, or the object is new.
+    :ivar inherited: hand-backs that a deleted name of its server has left in doubt, until status has them.
     :ivar restored_until: until when the other objects of a restore are awaited; 0 for an object that is no copy.
     :ivar refusal: the last step that the API server refused, and what was wanted then.
     :ivar attempt: the last creation, until status names its Machine.
@@ -65,6 +67,7 @@ class Record:
     unresolved_since: float | None = None
     due_since: float | None = None
     nothing_left: bool = False
+    inherited: tuple[UnconfirmedHandback, ...] = ()
     # limits
     restored_until: float | None = None
     refusal: tuple[Refusal, str] | None = None

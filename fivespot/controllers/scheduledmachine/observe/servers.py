@@ -121,6 +121,10 @@ class ServerUsers:
         """Return the other names that have objects on a server."""
         return self._marked(key, server)
 
+    def wake_other_names(self, key: Key, server: Server) -> None:
+        """Enqueue the other names of a server, for a change that no watch shows."""
+        self._enqueue_others(key, (server,))
+
     def object_changed(self, change: Change) -> None:
         """Enqueue the other names of the server of an object that came, began to go, or went."""
         head = change.object.head

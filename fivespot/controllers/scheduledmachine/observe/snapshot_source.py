@@ -8,8 +8,11 @@ from typing import Final
 
 from fivespot.contract import Resolved, Unreadable, Unresolved, due_wait
 from fivespot.lending.cluster_api import CLUSTER_KIND, MACHINE_KIND, Known
+from fivespot.lending.host import with_inherited
+from fivespot.lending.host_status import read_unconfirmed
 from fivespot.lending.large_objects import abridged
-from fivespot.runtime import Clock, Head, Object
+from fivespot.lending.servers import read_server
+from fivespot.runtime import Clock, Head, Key, Object
 from fivespot.runtime.errors import ProtocolError
 from fivespot.runtime.objects import replace
 
@@ -17,6 +20,7 @@ from ..settings import MachineSettings
 from ..timings import Timings
 from .booking import earlier, read_booking
 from .informers import MachineInformers
+from .left_in_doubt import LeftInDoubt
 from .record import Record
 from .servers import server_named
 from .snapshot import Snapshot, World
@@ -38,6 +42,7 @@ class SnapshotSource:
         self._timings = timings
         self._settings = settings
         self._large = asyncio.Lock()
+        self._left_in_doubt = LeftInDoubt()
         self.leading_since = clock.monotonic()
 
     async def parse_large(self, obj: Object, record: Record) -> None:
@@ -58,6 +63,10 @@ class SnapshotSource:
             spec = with_access(spec, stored)
         world = self._world(obj.head, spec, stored)
         resolution = world.resolution
+        if not obj.head.deleting:
+            record.inherited += self._left_in_doubt.collect(obj.key, spec.server)
+        if record.inherited:
+            stored = replace(stored, host=with_inherited(stored.host, record.inherited))
         unconfirmed = stored.host.unconfirmed
         now, monotonic = self._clock.now(), self._clock.monotonic()
 
@@ -75,7 +84,7 @@ class SnapshotSource:
             self._informers.servers.others(obj.key, spec.server, _made(world), now),
             obj.head.annotations,
         )
-        return Snapshot(
+        snapshot = Snapshot(
             now=now,
             monotonic=monotonic,
             head=obj.head,
@@ -102,6 +111,18 @@ class SnapshotSource:
             leading_for=running,
             rejoined=self._informers.rejoined(obj.key, unconfirmed) if unconfirmed else frozenset(),
         )
+        if record.inherited:
+            # Those that are in status by now, or have ended, must not be added again.
+            unwritten = set(snapshot.host.unconfirmed) - set(read_unconfirmed(stored.raw))
+            record.inherited = tuple(handback for handback in record.inherited if handback in unwritten)
+        return snapshot
+
+    def pass_on_doubts(self, key: Key, snapshot: Snapshot) -> None:
+        """Leave the unconfirmed hand-backs of a ScheduledMachine that is about to go to their servers' other names."""
+        for handback in snapshot.host.unconfirmed:
+            self._left_in_doubt.leave(key, handback)
+            if (server := read_server(handback.server)) is not None:
+                self._informers.servers.wake_other_names(key, server)
 
     def refreshed(self, snapshot: Snapshot) -> Snapshot:
         """Return a snapshot with the world as the caches show it now."""

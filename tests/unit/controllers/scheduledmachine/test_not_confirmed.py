@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from fivespot.api import names
-from support.nights import ADDRESS, K0SMOTRON, SSH, lent
+from support.nights import ADDRESS, K0SMOTRON, SCHEDULES, SSH, lent
 
 pytestmark = pytest.mark.virtual_time
 
@@ -154,3 +154,51 @@ async def test_a_deletion_does_not_wait_and_leaves_a_warning_that_names_the_serv
         await night.until(6)
         assert night.rig.find() is None
         assert ADDRESS in night.rig.events("HandbackNotConfirmed")[-1]["note"]
+
+
+@pytest.mark.contract("B18.11")
+@pytest.mark.parametrize(
+    ("deleted", "created", "name"),
+    [(21, 23, "renamed"), (23, 21, "renamed"), (7, 6, "renamed"), (21, 23, "web")],
+    ids=["deleted first", "created first", "while lent", "under the same name"],
+)
+async def test_the_doubt_passes_to_the_next_name_of_the_server_until_it_is_confirmed_there(deleted, created, name):
+    async with lent(guard=False) as night:
+        night.host.fail("cut off")
+        night.lend("neighbour", (30, 50), guard=False, script={"address": OTHER, **SSH})
+        successor = night.rig.named(name)
+        for minute in sorted((deleted, created)):
+            await night.until(minute)
+            if minute == deleted:
+                night.rig.delete()
+            else:
+                successor.create("neighbour", SCHEDULES[1], script={"address": ADDRESS, **SSH})
+        await night.until(24)
+        assert successor.state("HostVacated") == IN_DOUBT
+        assert night.rig.named("neighbour").state("HostVacated") is None
+
+        (handback,) = successor.status["unconfirmedHandbacks"]
+        successor.annotate({names.ANNOTATION_CONFIRMED: handback["machineUID"]})
+        await night.until(25)
+        successor.annotate({names.ANNOTATION_CONFIRMED: None})
+        await night.until(26)
+        assert successor.state("HostVacated") is None
+
+
+@pytest.mark.contract("B18.11")
+@pytest.mark.parametrize(("name", "script"), [("renamed", {"address": ADDRESS, **SSH}), ("web", {"pool": "desks"})])
+async def test_an_inherited_doubt_outlasts_a_restart_and_ends_with_a_join(name, script):
+    async with lent(script=script, pool=(ADDRESS,)) as night:
+        night.host.fail("cut off")
+        night.rig.delete()
+        await night.until(21)
+        successor = night.rig.named(name)
+        successor.create("web", SCHEDULES[1], script=script)
+        await night.until(22)
+        await night.stop_manager()
+        await night.start_manager()
+        await night.until(25)
+        assert successor.state("HostVacated") == ("Unknown", "NoReceipt")
+        night.host.recover()
+        await night.until(33)
+        assert successor.state("HostVacated") is None
