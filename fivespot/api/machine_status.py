@@ -124,7 +124,7 @@ class HostStatus(LentServer):
     vacated_cause: str | None = None
     """The cause in that receipt, such as drained, deadline or take-back."""
     window_start: Timestamp | None = None
-    """Time from which the host has been guarded in the schedule's present window. Absent once that has closed."""
+    """Opening of the schedule's present window, or else when the host was first guarded in it. Absent once closed."""
     window_close: Timestamp | None = None
     """The announced close of that window."""
     kept_by_owner: bool | None = None

@@ -2,11 +2,19 @@
 
 from __future__ import annotations
 
+from datetime import UTC, datetime
+from typing import Final
+
+from fivespot.contract import Resolved
 from fivespot.lending.guard_marks import GuardMark, new_mark, read_mark
 from fivespot.lending.host_time import host_time
+from fivespot.lending.status import Status, read_instant
 
 from ..observe.instants import whole_second
 from ..observe.snapshot import Child, ChildRole, Snapshot
+
+_LONG_AGO: Final = datetime(2000, 1, 1, tzinfo=UTC)
+"""A provider may write a zero time, which the guard would not accept."""
 
 
 def first_mark(snapshot: Snapshot, reused: tuple[Child, ...]) -> GuardMark | None:
@@ -16,15 +24,26 @@ def first_mark(snapshot: Snapshot, reused: tuple[Child, ...]) -> GuardMark | Non
     for child in reused:
         if child.role is ChildRole.BOOTSTRAP:
             return read_mark(child.head)
-    # A replacement belongs to the window of the Machine before it, so a host that was taken back refuses it.
-    evidence = snapshot.host.evidence
-    window_start = None if evidence is None else evidence.window_start
     return new_mark(
         snapshot.head.uid,
         snapshot.now,
-        window_start=window_start or whole_second(snapshot.now),
+        window_start=_window_start(snapshot),
         stop_time=host_time(snapshot.host_time_facts()),
     )
+
+
+def _window_start(snapshot: Snapshot) -> datetime:
+    """Return the identity of the present window, by which a host that was taken back refuses to join in it again."""
+    evidence = snapshot.host.evidence
+    if evidence is not None and evidence.window_start is not None:
+        # A replacement belongs to the window of the Machine before it.
+        return evidence.window_start
+    # The opening is the same for every name on the schedule, so it holds after a rename and within a pool. But a
+    # provider that was down all day still shows the opening of a window that this name has seen end.
+    schedule = snapshot.world.resolution
+    opened = read_instant(schedule.display.last_transition_time) if isinstance(schedule, Resolved) else None
+    last_created = Status(snapshot.stored.raw).created or _LONG_AGO
+    return whole_second(opened if opened is not None and last_created < opened <= snapshot.now else snapshot.now)
 
 
 def has_current_guard(snapshot: Snapshot, bootstrap: Child) -> bool:

@@ -461,3 +461,40 @@ async def test_a_template_sets_neither_the_label_nor_the_hook(guard):
     async with lent(guard=guard, machineTemplate=template) as night:
         assert not night.hooked
         assert night.rig.machine()["metadata"]["labels"].get(names.LABEL_STOP_AT) != "never"
+
+
+@pytest.mark.contract("B18.9")
+@pytest.mark.parametrize("event", ["rename", "lost status", "another user of the pool"])
+async def test_a_host_that_was_taken_back_refuses_a_name_that_knows_nothing_of_it(event):
+    script = {"pool": "desks"} if event == "another user of the pool" else {"address": ADDRESS, **SSH}
+    async with lent(script=script, pool=(ADDRESS,)) as night:
+        handback = night.rig.get()["spec"]["handback"]
+        night.host.take_back()
+        await night.until(5)
+        await night.stop_manager()
+        if event == "lost status":
+            night.rig.patch(status=dict.fromkeys(night.rig.status))
+        else:
+            night.rig.named("other").create("web", SCHEDULES[1], script=script, handback=handback)
+        if event == "rename":
+            night.rig.delete()
+        await night.start_manager()
+        await night.until(12)
+        assert not night.host.running
+        await night.until(33)
+        assert night.host.running
+
+
+@pytest.mark.contract("B18.9")
+@pytest.mark.parametrize("heard", [True, False])
+async def test_a_take_back_does_not_cost_a_window_whose_opening_the_provider_missed(heard):
+    async with lent() as night:
+        if not heard:
+            await night.stop_manager()
+        night.host.take_back()
+        await night.until(5)
+        await night.stop_manager()
+        await night.until(32)
+        await night.start_manager()
+        await night.until(36)
+        assert night.host.running
