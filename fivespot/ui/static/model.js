@@ -95,11 +95,13 @@ function linkServers(machines) {
       index.get(id).push(machine);
     }
   }
-  const namesOf = ({ namespace, server_searches = [] }) => server_searches.flatMap((key) => index.get(`${namespace}/${key}`) ?? []);
+  const namesOf = ({ namespace }, searches = []) => searches.flatMap((key) => index.get(`${namespace}/${key}`) ?? []);
   for (const machine of machines.filter(({ owners }) => owners)) {
-    machine.otherNames = namesOf(machine).filter((each) => each !== machine);
+    machine.otherNames = namesOf(machine, machine.server_searches).filter((each) => each !== machine);
   }
-  for (const name of machines.filter(({ inDoubt }) => inDoubt).flatMap(namesOf)) name.inDoubt = true;
+  for (const machine of machines.filter(({ inDoubt }) => inDoubt)) {
+    for (const name of namesOf(machine, machine.unconfirmed_searches ?? machine.server_searches)) name.inDoubt = true;
+  }
 }
 
 function placeholder(id) {

@@ -105,6 +105,13 @@ def _decisions(evaluated: Evaluated) -> Iterator[Remedy]:
     if evaluated.plan.want is Want.BOOKED and snapshot.booking is not None:
         listing = f"fivespot reclaim {snapshot.head.namespace}/{snapshot.booking.on or snapshot.head.name} --list"
         yield Remedy("ListBookings", "its server is booked; to see the name that --end=NAME takes", listing)
+    host = evaluated.reported.host
+    if host is not None and host.kept_by_owner and host.window_close is None:
+        advice = (
+            "its schedule announces no close, so it stays down until you close and open that schedule; "
+            "ask the owner first, and see which other machines that would hand back"
+        )
+        yield Remedy("ReopenSchedule", advice, f"fivespot tree -n {snapshot.head.namespace}")
     # A machine that is also disabled would stay down after the end of a reclaim.
     disabled = not snapshot.spec.enabled and evaluated.plan.want in (Want.RECLAIMED, Want.TAKEN_BACK, Want.BOOKED)
     for want in (evaluated.plan.want, *([Want.DISABLED] if disabled else [])):

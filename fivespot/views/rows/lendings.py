@@ -22,7 +22,7 @@ from fivespot.lending.deadline import DeadlineTerms
 from fivespot.lending.health import OUTRANK_SCHEDULE, Code, Health, Problem, State, health_of
 from fivespot.lending.kinds import MACHINES, Children, LendableKind
 from fivespot.lending.owners import owners_of
-from fivespot.lending.servers import Server
+from fivespot.lending.servers import Server, read_server
 from fivespot.lending.status import Status, read_instant
 from fivespot.runtime import Head, Key, Object
 from fivespot.runtime.errors import ProtocolError
@@ -118,6 +118,7 @@ def read_lending(obj: Object, kind: LendableKind, now: datetime) -> tuple[Machin
         overdue_since=stamp(first_missed_deadline(status, health)),
         due_back=stamp(_due_back(situation, status, health, now)),
         shutdown_end=stamp(_shutdown_end(situation, status, health)),
+        unconfirmed_searches=_unconfirmed_searches(status) if health.not_confirmed else (),
         **_state_fields(head, status, health),
         **_problem_fields(health),
         **_handback_fields(status, cause),
@@ -235,6 +236,11 @@ def _end_of_hold(situation: Situation) -> datetime | None:
     """Return the end of its hold, unless another freeze goes on after it."""
     hold = situation.own.hold
     return None if hold is None or situation.surroundings.stopped or situation.surroundings.paused else hold.until
+
+
+def _unconfirmed_searches(status: Status) -> tuple[str, ...]:
+    servers = filter(None, (read_server(handback.server) for handback in status.unconfirmed))
+    return _digests(tuple(search for server in servers for search in server.searches))
 
 
 def _digests(values: tuple[str, ...]) -> tuple[str, ...]:

@@ -71,6 +71,7 @@ class MachineRow(_Row, frozen=True, tag="machine"):
     :param booking_lead: the seconds before a booking from which the machine is not wanted.
     :param server_keys: digests of the server's ``keys``; the page gets nothing of an embedded spec, such as an address.
     :param server_searches: those of its ``searches``. A row that has one of them as a key names the same server.
+    :param unconfirmed_searches: the same for servers whose hand-back is not confirmed; the spec may name another now.
     :param set: the ScheduledMachineSet that it is a member of.
     :param entered: the beginning of ``state``, for where ``past`` does not have it.
     :param held_until: the end of its hold, unless the stop or the Cluster's pause keeps it too.
@@ -119,6 +120,7 @@ class MachineRow(_Row, frozen=True, tag="machine"):
     owners: Owners | None = None
     server_keys: tuple[str, ...] = ()
     server_searches: tuple[str, ...] = ()
+    unconfirmed_searches: tuple[str, ...] = ()
     set: str = ""
     entered: int | None = None
     held_since: int | None = None

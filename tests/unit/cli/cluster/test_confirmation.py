@@ -211,6 +211,34 @@ def test_after_a_take_back_the_owner_reads_when_the_server_is_lent_again(rig, la
     assert lab.clock(40) in lab.standing()["note"]
 
 
+def test_a_take_back_that_no_close_will_end_has_a_remedy(rig, lab):
+    lab.lend(guarded=True)
+    lab.call(lab.host.take_back)
+    lab.until(6)
+    assert not rig.json("why desk")["remedies"]
+    rig.of(HOURS, "nights").edit(windows=[{"days": ["mon-sun"], "start": "00:00", "end": "24:00"}])
+    lab.until(7)
+    [remedy] = rig.json("why desk")["remedies"]
+    assert remedy["code"] == "ReopenSchedule"
+    assert "desk" in rig.run(remedy["command"].removeprefix("fivespot ")).stdout
+    for minute, enabled in ((8, False), (11, True)):
+        rig.of(HOURS, "nights").edit(enabled=enabled)
+        lab.until(minute)
+    assert lab.call(lambda: lab.host.running)
+
+
+@pytest.mark.parametrize("old_name_moves", [False, True])
+def test_the_page_of_a_servers_new_name_keeps_the_doubt(rig, lab, old_name_moves):
+    lab.lend(guarded=False)
+    lab.call(lab.host.fail, "cut off")
+    lab.until(23)
+    moved = [{"name": "desk", "infrastructure": {"address": next(_addresses)}}] if old_name_moves else []
+    rig.of(SETS, "lab").edit(hosts=[{"name": "bench"}, *moved])
+    lab.until(25)
+    assert "not confirmed" in rig.do(shown(rig.client, rig.namespace, "bench"))["standing"]["title"]
+    assert rig.of(SETS, "lab").status["notConfirmed"] == 1
+
+
 def test_unhook_lets_a_deletion_end_without_a_manager_and_leaves_the_hooks_of_others(rig, lab):
     foreign_hook = "pre-terminate.delete.hook.machine.cluster.x-k8s.io/backup"
     lab.lend(guarded=True)
