@@ -817,8 +817,8 @@ spec:
                     description: The cause in that receipt, such as drained, deadline or take-back.
                     type: string
                   windowStart:
-                    description: Time from which the host has been guarded in the schedule's present window. Absent
-                      once that has closed.
+                    description: Opening of the schedule's present window, or else when the host was first guarded
+                      in it. Absent once closed.
                     type: string
                     format: date-time
                     maxLength: 64
