@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Mapping
+from datetime import datetime
 from typing import Any, Final
 
 from fivespot.api import Reason
@@ -12,6 +13,7 @@ from fivespot.contract.history_update import Facts, added, advance
 from fivespot.contract.late import late_reason
 from fivespot.lending.controls import Want
 from fivespot.lending.deadline import SLACK
+from fivespot.lending.servers import read_server
 from fivespot.runtime import Metrics
 
 from ..decide.late import Timeliness
@@ -55,10 +57,21 @@ def with_history(snapshot: Snapshot, plan: Plan, times: Timeliness, status: dict
         watched_for=snapshot.leading_for,
         stalled=stored.problem_reason == Reason.DELETION_STALLED,
         vacated=host.vacated or stored.host.vacated,
-        unconfirmed_since=host.unconfirmed[-1].since if host.unconfirmed else None,
+        unconfirmed_since=_last_in_doubt(snapshot) if host.unconfirmed else None,
     )
     status["history"] = advance(stored.history, facts)
     return status
+
+
+def _last_in_doubt(snapshot: Snapshot) -> datetime:
+    """B18.3: return the time of the latest unconfirmed hand-back, or now if the spec's own server is still in doubt.
+
+    A server that stays cut off fails its next join. The removal of that Machine does not free it either.
+    """
+    unconfirmed = snapshot.host.unconfirmed
+    named = snapshot.spec.server
+    servers = filter(None, (read_server(handback.server) for handback in unconfirmed))
+    return snapshot.now if named is not None and any(map(named.same_as, servers)) else unconfirmed[-1].since
 
 
 def _unwanted_during_outage(snapshot: Snapshot, plan: Plan) -> bool:

@@ -202,3 +202,12 @@ async def test_an_inherited_doubt_outlasts_a_restart_and_ends_with_a_join(name, 
         night.host.recover()
         await night.until(33)
         assert successor.state("HostVacated") is None
+
+
+@pytest.mark.contract("B18.3")
+async def test_a_server_that_stays_cut_off_is_not_back_on_time_after_its_next_window():
+    async with lent(guard=False) as night:
+        night.host.fail("cut off")
+        await night.until(51)
+        assert night.host.running
+        assert night.returns == {"not confirmed": 2}
