@@ -14,6 +14,7 @@ pytestmark = [
 ]
 
 
+@pytest.mark.contract("B18.1", "B18.2", "B18.8", "B19.4", "B19.5", "B19.8", "B19.9")
 @pytest.mark.timeout(1200)
 def test_hosts_are_free_on_time_no_view_says_more_than_is_known_and_they_join_again():
     night = [

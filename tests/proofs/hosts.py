@@ -46,6 +46,9 @@ def hosts(budget: Budget) -> Result:
 
 def _play(down: Down | None) -> list[Outcome]:
     logs = REPORTS / "hosts" / (f"{down.name.lower()}_down" if down else "no_outage")
-    outcomes = play_night(list(product(_NIGHTS[down], Distribution)), logs, down)
+    night = list(product(_NIGHTS[down], Distribution))
+    if down is None:
+        night.append((cases.beside_the_owners_pods, Distribution.K0S))
+    outcomes = play_night(night, logs, down)
     prefix = f"{down} down, " if down else ""
     return [outcome._replace(case=prefix + outcome.case) for outcome in outcomes]

@@ -3,18 +3,21 @@
 from __future__ import annotations
 
 import re
+import uuid
 from typing import Any
 
 from .cluster import NAMESPACE
-from .host import Distribution, Host
+from .host import Host
 from .programs import IMAGE
 
 JOB = "sleep 7000001"
 """The command line of the stubborn Pod's process."""
+SYSTEM_CONTAINERD = "/run/containerd/containerd.sock"
+"""The socket that kubeadm's kubelet uses."""
+K0S_CONTAINERD = "/run/k0s/containerd.sock"
 
 _SANDBOX = "sleep 2147483647"
 _OWNERS_JOB = "sleep 7000002"
-_SOCKETS = {Distribution.KUBEADM: "/run/containerd/containerd.sock", Distribution.K0S: "/run/k0s/containerd.sock"}
 _OF_THE_CLUSTER = re.compile(
     rf"^\S*/kubelet --config|/k0s worker|^\S*containerd-shim\S* -namespace k8s.io -id (?!owner)|{JOB}|{_SANDBOX}"
 )
@@ -33,17 +36,14 @@ def stubborn_pods() -> dict[str, Any]:
     }
 
 
-def start_owners_container(host: Host, name: str, *, beside_pods: bool = True) -> None:
-    """Start a container of the owner's.
-
-    :param beside_pods: on the cluster's containerd, in a namespace of its own. Otherwise it is on the system's
-        containerd in the namespace of Pods, as if the owner of a host with k0s had a Kubernetes of their own.
-    """
-    place = f"--address={_SOCKETS[host.distribution]} --namespace=owner" if beside_pods else "--namespace=k8s.io"
+def start_owners_container(host: Host, *, socket: str, namespace: str) -> None:
+    """Start a container of the owner's in a namespace of a containerd."""
+    name = f"owner-{uuid.uuid4()}"
+    place = f"--address={socket} --namespace={namespace}"
     without_cgroups = "--cgroup= --cpu-shares=0 --runc-binary=/opt/host/runc-without-cgroups"
     host.run(
         f"ctr {place} images import --snapshotter=native /opt/programs/image.tar\n"
-        f"ctr {place} run --detach --null-io --snapshotter=native {without_cgroups} {IMAGE} owner-{name} {_OWNERS_JOB}"
+        f"ctr {place} run --detach --null-io --snapshotter=native {without_cgroups} {IMAGE} {name} {_OWNERS_JOB}"
     )
 
 

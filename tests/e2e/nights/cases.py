@@ -7,10 +7,10 @@ import time
 from testhosts import NAMESPACE
 from testhosts.tenants import JOB, cluster_processes, stubborn_pods
 
-from .lending import HOUR, Lending
+from .lending import DRAIN, HOUR, RESERVE, Lending
 from .outage import Outage
 
-_JOIN = 130
+_JOIN = 180
 """Time for a host to join while many others do."""
 _RESTART = 25
 """Time in which systemd tries more than once to start a kubelet."""
@@ -102,7 +102,7 @@ def cut_off_without_guard(lending: Lending) -> None:
     lending.begin(guarded=False)
     lending.host.cut_off()
     lending.until(lambda: lending.status.condition("MachineReady").status != "True", "the node is not Ready")
-    lending.end_window()
+    lending.set_close(time.time() + DRAIN + RESERVE)
     lending.expect_not_confirmed()
     assert JOB in cluster_processes(lending.host), "nothing should have stopped the job"
     lending.busy_until = 0
@@ -111,6 +111,16 @@ def cut_off_without_guard(lending: Lending) -> None:
     lending.fivespot("confirm", lending.name)
     lending.until(lambda: lending.row().back, "the confirmation counts")
     lending.next_night(guarded=False)
+
+
+def beside_the_owners_pods(lending: Lending) -> None:
+    """For k0s only: the system's containerd has containers in the namespace of Pods, which are not the cluster's."""
+    lending.start_owners_container(namespace="k8s.io")
+    lending.begin()
+    lending.close_soon()
+    lending.await_deadline()
+    lending.until(lambda: lending.row().back, "the server is back")
+    lending.next_night()
 
 
 def right_clock(lending: Lending, outage: Outage) -> None:

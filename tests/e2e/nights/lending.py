@@ -18,10 +18,17 @@ from fivespot.api import names
 from fivespot.lending.health import Code, health_of
 from fivespot.lending.status import Status
 from fivespot.runtime import Object
-from fivespot.views.rows import lending_row
+from fivespot.views.rows import lending_row, row_at
 from harness import wait
 from testhosts import NAMESPACE, Distribution, Host, HostCluster
-from testhosts.tenants import JOB, cluster_processes, owners_processes, start_owners_container
+from testhosts.tenants import (
+    JOB,
+    K0S_CONTAINERD,
+    SYSTEM_CONTAINERD,
+    cluster_processes,
+    owners_processes,
+    start_owners_container,
+)
 
 DRAIN = 20
 RESERVE = 120
@@ -63,18 +70,18 @@ class Lending:
 
     def begin(self, *, drain_in: float = HOUR, guarded: bool = True) -> None:
         """Lend the host, and return when the cluster's job runs beside the owner's containers."""
-        self._start_owner("evening")
+        self.start_owners_container()
         metadata = {"name": self.name, "namespace": NAMESPACE}
         self.api.create({**SWITCH, "metadata": metadata, "spec": {"enabled": False}})
-        self._set_close(time.time() + drain_in + DRAIN + RESERVE)
+        self.set_close(time.time() + drain_in + DRAIN + RESERVE)
         handback = {"deadline": "0s", "onScheduleFailure": "HandBack", "enforceOnHost": guarded}
         schedule = {**SWITCH, "name": self.name}
         body = self.cluster.scheduled_machine(self.host, schedule, handback=handback, nodeDrainTimeout=f"{DRAIN}s")
         self.api.create({**body, "metadata": metadata})
         self.await_job()
         if self.host.distribution is Distribution.K0S:
-            start_owners_container(self.host, "on-k0s")
-            self._owners_processes = owners_processes(self.host)
+            # This containerd exists only while the host is lent.
+            self.start_owners_container(socket=K0S_CONTAINERD)
         if guarded:
             self._await_host_time()
 
@@ -83,9 +90,9 @@ class Lending:
         self.move_close(time.time() + NOTICE + DRAIN + RESERVE)
 
     def move_close(self, close: float) -> None:
-        """Move the close by an override, and wait until the host has heard of it."""
+        """Move the close, and wait until the host has heard of it."""
         self.free_from = math.inf
-        self._set_close(close)
+        self.set_close(close)
         self.busy_until = self.close - RESERVE - DRAIN
         self._await_host_time()
 
@@ -95,38 +102,38 @@ class Lending:
 
     def power_off(self) -> None:
         self.busy_until = 0
+        self._owners_processes = set()
         self.host.power_off()
 
     def power_on(self) -> None:
         self.host.power_on()
-        self._start_owner(f"boot-{time.time():.0f}")
-
-    def end_window(self) -> None:
-        self.api.patch(*SWITCH.values(), self.name, NAMESPACE, {"spec": {"overrides": None}})
-        self.until(lambda: not self.status.in_schedule, "the schedule has closed")
+        self.start_owners_container()
 
     def next_night(self, *, guarded: bool = True) -> None:
         """Open the schedule again. The host has to join, which ends every doubt about the last night."""
-        self.end_window()
+        self.api.patch(*SWITCH.values(), self.name, NAMESPACE, {"spec": {"overrides": None}})
+        self.until(lambda: not self.status.in_schedule, "the schedule has closed")
         change = {"spec": {"handback": {"enforceOnHost": guarded}}}
         self.api.patch(names.API_VERSION, names.KIND, self.name, NAMESPACE, change)
         self.free_from = math.inf
-        self._set_close(time.time() + HOUR)
+        self.set_close(time.time() + HOUR)
         self.await_job()
         self.until(lambda: not self.row().problems, "no problem is left")
         if guarded:
             self._await_host_time()
         self.watch_for(10)
 
-    def _set_close(self, close: float) -> None:
+    def set_close(self, close: float) -> None:
+        """Keep the schedule open until then, by an override."""
         self.close = int(close)
         night = {"name": "night", "active": True, "until": f"{_utc(self.close):%FT%TZ}"}
         self.api.patch(*SWITCH.values(), self.name, NAMESPACE, {"spec": {"overrides": [night]}})
 
-    def _start_owner(self, name: str) -> None:
-        # The containerd of k0s exists only while the host is lent.
-        start_owners_container(self.host, name, beside_pods=self.host.distribution is Distribution.KUBEADM)
-        self._owners_processes = wait.eventually(lambda: owners_processes(self.host), what="the owner's container")
+    def start_owners_container(self, *, socket: str = SYSTEM_CONTAINERD, namespace: str = "owner") -> None:
+        """Start a container that has to live for as long as the host is on."""
+        start_owners_container(self.host, socket=socket, namespace=namespace)
+        known = self._owners_processes
+        self._owners_processes |= wait.eventually(lambda: owners_processes(self.host) - known, what="it runs")
 
     # -- what is said ----------------------------------------------------------------------------------------------
 
@@ -136,7 +143,8 @@ class Lending:
 
     def row(self):
         """Return the row from which the owner's page is drawn. It says "Yours" if ``back`` is true."""
-        return lending_row(Object.parse(json.dumps(self._stored()).encode()), now=datetime.now(UTC))
+        now = datetime.now(UTC)
+        return row_at(lending_row(Object.parse(json.dumps(self._stored()).encode()), now=now), None, now)
 
     def fivespot(self, *arguments: str) -> str:
         where = ("--kubeconfig", str(self.cluster.plane.admin_kubeconfig), "--namespace", NAMESPACE)

@@ -42,7 +42,9 @@ def play_night(cases: Sequence[tuple[Case, Distribution]], logs: Path, down: Dow
                 for (case, _), host in zip(cases, cluster.hosts, strict=True)
             ]
         outcomes = [run.result() for run in runs]
-        if refused := select(cluster.plane.audit(), user=MANAGER_USER, code=403):
+        refused = select(cluster.plane.audit(), user=MANAGER_USER, code=403)
+        # An API server that starts refuses everybody until it has read the roles.
+        if refused and down is not Down.API_SERVER:
             outcomes.append(Outcome("the manager's rights", [], f"refused: {refused[0]['requestURI']}"))
         if any(outcome.failure for outcome in outcomes):
             (cluster.plane.copy_logs(logs) / "manager.log").write_bytes(manager.log.read_bytes())
@@ -59,6 +61,7 @@ def _play_case(case: Case, lending: Lending, outage: Outage | None) -> Outcome:
         if outage:
             outage.abort()
         _log_failure(lending)
+    lending.power_off()
     say_to_stderr(f"{name}: {failure or 'passed'}")
     return Outcome(name, lending.findings, failure)
 
