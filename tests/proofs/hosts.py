@@ -3,33 +3,46 @@
 from __future__ import annotations
 
 import time
+from collections.abc import Sequence
 from concurrent.futures import ThreadPoolExecutor
 from itertools import product
+from typing import NamedTuple
 
 from e2e.nights import cases
-from e2e.nights.night import Outcome, play_night
+from e2e.nights.night import Case, Outcome, play_night
 from e2e.nights.outage import Down
 from testhosts import Distribution, unavailable
 
 from .proof import REPORTS, Budget, Result
 
-_NIGHTS = {
-    None: (
-        cases.ordinary_night,
-        cases.sshd_down,
-        cases.cut_off,
-        cases.deadline_moved_earlier,
-        cases.deadline_moved_later,
-        cases.off_and_booted_later,
-        cases.take_back,
-        cases.guard_turned_off,
-        cases.cut_off_without_guard,
-    ),
-    Down.MANAGER: (cases.right_clock,),
-    # A wrong clock matters most when the host can ask nobody for the time.
-    Down.API_SERVER: (cases.right_clock, cases.clock_two_hours_ahead, cases.clock_two_hours_behind),
-}
-"""The cases that share a cluster, by what is down at their deadline."""
+
+class _Night(NamedTuple):
+    """Cases that share a cluster. On two busy cores, its API server falls behind with many more than ten."""
+
+    name: str
+    cases: Sequence[tuple[Case, Distribution]]
+    down: Down | None = None
+
+
+_WITHOUT_OUTAGE = (
+    cases.cut_off,
+    cases.deadline_moved_later,
+    cases.deadline_moved_earlier,
+    cases.ordinary_night,
+    cases.sshd_down,
+    cases.off_and_booted_later,
+    cases.take_back,
+    cases.guard_turned_off,
+    cases.cut_off_without_guard,
+)
+_CLOCKS = (cases.right_clock, cases.clock_two_hours_ahead, cases.clock_two_hours_behind)
+"""A wrong clock matters most when the host can ask nobody for the time."""
+_NIGHTS = (
+    _Night("kubeadm", [(case, Distribution.KUBEADM) for case in _WITHOUT_OUTAGE]),
+    _Night("api-server", list(product(_CLOCKS, Distribution)), Down.API_SERVER),
+    _Night("k0s", [(case, Distribution.K0S) for case in (*_WITHOUT_OUTAGE, cases.beside_the_owners_pods)]),
+    _Night("manager", list(product([cases.right_clock], Distribution)), Down.MANAGER),
+)
 
 
 def hosts(budget: Budget) -> Result:
@@ -44,11 +57,7 @@ def hosts(budget: Budget) -> Result:
     return Result(facts, [f"{outcome.case}: {outcome.failure}" for outcome in outcomes if outcome.failure])
 
 
-def _play(down: Down | None) -> list[Outcome]:
-    logs = REPORTS / "hosts" / (f"{down.name.lower()}_down" if down else "no_outage")
-    night = list(product(_NIGHTS[down], Distribution))
-    if down is None:
-        night.append((cases.beside_the_owners_pods, Distribution.K0S))
-    outcomes = play_night(night, logs, down)
-    prefix = f"{down} down, " if down else ""
+def _play(night: _Night) -> list[Outcome]:
+    outcomes = play_night(night.cases, REPORTS / "hosts" / night.name, night.down)
+    prefix = f"{night.down} down, " if night.down else ""
     return [outcome._replace(case=prefix + outcome.case) for outcome in outcomes]

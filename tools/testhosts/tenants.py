@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import re
 import uuid
-from typing import Any
+from typing import Any, NamedTuple
 
 from .cluster import NAMESPACE
 from .host import Host
@@ -47,11 +47,19 @@ def start_owners_container(host: Host, *, socket: str, namespace: str) -> None:
     )
 
 
-def cluster_processes(host: Host) -> list[str]:
-    """Return the command lines of the kubelet, k0s, the stubborn Pod, and the shims and sandboxes of all Pods."""
-    return [line for line in host.run("ps -e -ww -o args=").splitlines() if _OF_THE_CLUSTER.search(line)]
+class Processes(NamedTuple):
+    """What ``ps`` shows on a host."""
+
+    of_cluster: list[str]
+    """The command lines of the kubelet, k0s, the stubborn Pods, and the shims and sandboxes of all Pods."""
+    of_owner: set[str]
+    """The process ids of the owner's containers."""
 
 
-def owners_processes(host: Host) -> set[str]:
-    """Return the process ids of the owner's containers."""
-    return {line.split()[0] for line in host.run("ps -e -o pid= -o args=").splitlines() if line.endswith(_OWNERS_JOB)}
+def list_processes(host: Host) -> Processes:
+    """Run ``ps`` on a host."""
+    commands = dict(line.split(maxsplit=1) for line in host.run("exec ps -e -ww -o pid= -o args=").splitlines())
+    return Processes(
+        of_cluster=[command for command in commands.values() if _OF_THE_CLUSTER.search(command)],
+        of_owner={pid for pid, command in commands.items() if command == _OWNERS_JOB},
+    )

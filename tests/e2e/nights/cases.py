@@ -5,7 +5,7 @@ from __future__ import annotations
 import time
 
 from testhosts import NAMESPACE
-from testhosts.tenants import JOB, cluster_processes, stubborn_pods
+from testhosts.tenants import JOB, list_processes, stubborn_pods
 
 from .lending import DRAIN, HOUR, RESERVE, Lending
 from .outage import Outage
@@ -103,8 +103,9 @@ def cut_off_without_guard(lending: Lending) -> None:
     lending.host.cut_off()
     lending.until(lambda: lending.status.condition("MachineReady").status != "True", "the node is not Ready")
     lending.set_close(time.time() + DRAIN + RESERVE)
+    lending.await_deadline()
     lending.expect_not_confirmed()
-    assert JOB in cluster_processes(lending.host), "nothing should have stopped the job"
+    assert JOB in list_processes(lending.host).of_cluster, "nothing should have stopped the job"
     lending.busy_until = 0
     lending.host.reconnect()
     lending.host.run("\n".join(lending.host.distribution.clean_up_commands))
@@ -167,4 +168,4 @@ def _block_drain(lending: Lending) -> None:
     spec = {**stubborn_pods()["spec"]["template"]["spec"], "nodeName": lending.status.node}
     metadata = {"name": lending.name, "namespace": NAMESPACE}
     lending.api.create({"apiVersion": "v1", "kind": "Pod", "metadata": metadata, "spec": spec})
-    lending.until(lambda: cluster_processes(lending.host).count(JOB) == 2, "the second Pod runs")
+    lending.until(lambda: list_processes(lending.host).of_cluster.count(JOB) == 2, "the second Pod runs")

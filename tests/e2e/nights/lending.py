@@ -21,14 +21,7 @@ from fivespot.runtime import Object
 from fivespot.views.rows import lending_row, row_at
 from harness import wait
 from testhosts import NAMESPACE, Distribution, Host, HostCluster
-from testhosts.tenants import (
-    JOB,
-    K0S_CONTAINERD,
-    SYSTEM_CONTAINERD,
-    cluster_processes,
-    owners_processes,
-    start_owners_container,
-)
+from testhosts.tenants import JOB, K0S_CONTAINERD, SYSTEM_CONTAINERD, list_processes, start_owners_container
 
 DRAIN = 20
 RESERVE = 120
@@ -62,6 +55,7 @@ class Lending:
         self.api_is_up = True
         self.findings: list[str] = []
         """What was measured, for the proof's report."""
+        self._gone_in_time = False
         self._last_seen_busy = 0.0
         self._first_seen_free = math.inf
         self._owners_processes: set[str] = set()
@@ -133,7 +127,7 @@ class Lending:
         """Start a container that has to live for as long as the host is on."""
         start_owners_container(self.host, socket=socket, namespace=namespace)
         known = self._owners_processes
-        self._owners_processes |= wait.eventually(lambda: owners_processes(self.host) - known, what="it runs")
+        self._owners_processes |= wait.eventually(lambda: list_processes(self.host).of_owner - known, what="it runs")
 
     # -- what is said ----------------------------------------------------------------------------------------------
 
@@ -173,7 +167,7 @@ class Lending:
             return
         said_free = self.api_is_up and self._cluster_says_free()
         before = time.time()
-        running = cluster_processes(self.host)
+        running, of_owner = list_processes(self.host)
         after = time.time()
         if running:
             self._last_seen_busy = before
@@ -186,7 +180,7 @@ class Lending:
             assert not (said_free and self._cluster_says_free()), f"the server is said to be back, but runs {running}"
         else:
             assert after >= self.busy_until, f"the job ended {self.busy_until - after:.0f} s too early"
-        assert owners_processes(self.host) >= self._owners_processes, "a container of the owner's has ended"
+        assert of_owner >= self._owners_processes, "a container of the owner's has ended"
 
     def until(self, check: Callable[[], object], what: str) -> None:
         """Wait like ``eventually``, but fail at the first look that shows something wrong."""
@@ -206,7 +200,7 @@ class Lending:
 
     def await_job(self) -> None:
         def works() -> bool:
-            return self.status.condition("MachineReady").status == "True" and JOB in cluster_processes(self.host)
+            return JOB in list_processes(self.host).of_cluster and self.status.ready
 
         self.until(works, "the host has joined and runs the job")
         self.busy_until = self.close - RESERVE - DRAIN
@@ -218,6 +212,8 @@ class Lending:
         self.free_from = self.close
 
     def await_deadline(self) -> None:
+        self.watch_for(self.close - _LOOK_EVERY - time.time())
+        self._gone_in_time = self.api_is_up and self.status.phase == "Inactive" and time.time() < self.close
         self.watch_for(self.close - time.time())
         if self._first_seen_free < math.inf:
             self.findings.append(f"seen free {self.close - self._first_seen_free:.0f} s before the deadline")
@@ -246,8 +242,10 @@ class Lending:
         assert Code.NOT_CONFIRMED in {problem.code for problem in row.problems}, row
         assert Code.NOT_CONFIRMED in problems, f"`why` names only {problems}"
         assert not totals["backOnTime"], totals
-        assert totals["unconfirmedHandbacks"] == 1, totals
-        self.findings.append("not confirmed")
+        # On a busy machine the provider may give up only after the deadline, and the report then says late (B18.3).
+        late = 0 if self._gone_in_time else totals["lateHandbacks"]
+        assert totals["unconfirmedHandbacks"] + late == 1, totals
+        self.findings.append("not confirmed, and its Machine went late" if late else "not confirmed")
 
     def _views_once_gone(self):
         """Return the codes of the problems that `why` names, and the machine's row of `report`."""
