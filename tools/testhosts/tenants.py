@@ -3,18 +3,21 @@
 from __future__ import annotations
 
 import re
-from typing import Any
+import uuid
+from typing import Any, NamedTuple
 
 from .cluster import NAMESPACE
-from .host import Distribution, Host
+from .host import Host
 from .programs import IMAGE
 
 JOB = "sleep 7000001"
 """The command line of the stubborn Pod's process."""
+SYSTEM_CONTAINERD = "/run/containerd/containerd.sock"
+"""The socket that kubeadm's kubelet uses."""
+K0S_CONTAINERD = "/run/k0s/containerd.sock"
 
 _SANDBOX = "sleep 2147483647"
 _OWNERS_JOB = "sleep 7000002"
-_SOCKETS = {Distribution.KUBEADM: "/run/containerd/containerd.sock", Distribution.K0S: "/run/k0s/containerd.sock"}
 _OF_THE_CLUSTER = re.compile(
     rf"^\S*/kubelet --config|/k0s worker|^\S*containerd-shim\S* -namespace k8s.io -id (?!owner)|{JOB}|{_SANDBOX}"
 )
@@ -33,25 +36,30 @@ def stubborn_pods() -> dict[str, Any]:
     }
 
 
-def start_owners_container(host: Host, name: str, *, beside_pods: bool = True) -> None:
-    """Start a container of the owner's.
-
-    :param beside_pods: on the cluster's containerd, in a namespace of its own. Otherwise it is on the system's
-        containerd in the namespace of Pods, as if the owner of a host with k0s had a Kubernetes of their own.
-    """
-    place = f"--address={_SOCKETS[host.distribution]} --namespace=owner" if beside_pods else "--namespace=k8s.io"
+def start_owners_container(host: Host, *, socket: str, namespace: str) -> None:
+    """Start a container of the owner's in a namespace of a containerd."""
+    name = f"owner-{uuid.uuid4()}"
+    place = f"--address={socket} --namespace={namespace}"
     without_cgroups = "--cgroup= --cpu-shares=0 --runc-binary=/opt/host/runc-without-cgroups"
     host.run(
         f"ctr {place} images import --snapshotter=native /opt/programs/image.tar\n"
-        f"ctr {place} run --detach --null-io --snapshotter=native {without_cgroups} {IMAGE} owner-{name} {_OWNERS_JOB}"
+        f"ctr {place} run --detach --null-io --snapshotter=native {without_cgroups} {IMAGE} {name} {_OWNERS_JOB}"
     )
 
 
-def cluster_processes(host: Host) -> list[str]:
-    """Return the command lines of the kubelet, k0s, the stubborn Pod, and the shims and sandboxes of all Pods."""
-    return [line for line in host.run("ps -e -ww -o args=").splitlines() if _OF_THE_CLUSTER.search(line)]
+class Processes(NamedTuple):
+    """What ``ps`` shows on a host."""
+
+    of_cluster: list[str]
+    """The command lines of the kubelet, k0s, the stubborn Pods, and the shims and sandboxes of all Pods."""
+    of_owner: set[str]
+    """The process ids of the owner's containers."""
 
 
-def owners_processes(host: Host) -> set[str]:
-    """Return the process ids of the owner's containers."""
-    return {line.split()[0] for line in host.run("ps -e -o pid= -o args=").splitlines() if line.endswith(_OWNERS_JOB)}
+def list_processes(host: Host) -> Processes:
+    """Run ``ps`` on a host."""
+    commands = dict(line.split(maxsplit=1) for line in host.run("exec ps -e -ww -o pid= -o args=").splitlines())
+    return Processes(
+        of_cluster=[command for command in commands.values() if _OF_THE_CLUSTER.search(command)],
+        of_owner={pid for pid, command in commands.items() if command == _OWNERS_JOB},
+    )
