@@ -15,15 +15,20 @@ from typing import Any, Final
 from fivespot.api import ConditionType, Reason, names
 from fivespot.contract import Resolved, read_provider
 from fivespot.contract.reclaim import Reclaim, deciding, with_emergency
-from fivespot.lending.bookings import first_booking
-from fivespot.lending.deadline import Deadline
-from fivespot.lending.health import PATIENCE, Announced, Code, Health, health_of, unreported_lateness
+from fivespot.lending.health import (
+    PATIENCE,
+    Announced,
+    Code,
+    Health,
+    health_of,
+    with_missed_booking,
+)
 from fivespot.lending.kinds import MACHINES, Children, LendableKind, ScheduleId
 from fivespot.lending.pause import Pause, read_pause
 from fivespot.lending.status import Status, read_instant, text_at, value_at
 from fivespot.runtime import Key, Object
 from fivespot.runtime.objects import group_of, rfc3339
-from fivespot.views.wording import problem_line, verdict_word
+from fivespot.views.wording import problem_line, receipt_line, verdict_word
 
 _WARNINGS: Final = (
     "SpecWarnings",
@@ -158,8 +163,14 @@ class LendingSummary:
 
     @property
     def headline(self) -> str:
+        """The state in one line."""
+        return "; ".join(filter(None, (receipt_line(self.health), self._report())))
+
+    def _report(self) -> str:
         """What needs attention and who took it back, else what keeps it as it is, else the controller's message."""
         message = self.status.message
+        if self.health.server_in_use and self.health.settled:
+            message = f"its server is not back: {text_at(self.status.raw, 'serverInUseBy')} has it"
         if troubles := self.health.distinct_troubles:
             return "; ".join(filter(None, (*map(problem_line, troubles), self.taken_back)))
         if self.taken_back:
@@ -170,10 +181,7 @@ class LendingSummary:
     def at(self, now: datetime, schedule: ScheduleSummary | None) -> LendingSummary:
         """Return it with the health that it has at an instant, beside its schedule."""
         health = self.health.at(now, schedule.announced if schedule is not None else None)
-        booking = first_booking(self.reclaims, now) if self.reclaims else None
-        if booking is not None and self.status.has_objects and not health.late:
-            # Status knows nothing of a booking that was made while no manager ran.
-            health = health.with_problem(unreported_lateness(Deadline(gone_by=booking.start), now))
+        health = with_missed_booking(health, self.status, self.reclaims, now)
         return self if health is self.health else replace(self, health=health)
 
     def with_members(self, members: Iterable[LendingSummary]) -> LendingSummary:
@@ -239,7 +247,8 @@ def health_json(health: Health) -> dict[str, Any]:
         }
         for each in health.problems
     ]
-    return {"state": health.state.value, "problems": problems}
+    receipt = {} if health.vacated is None else {"vacated": rfc3339(health.vacated)}
+    return {"state": health.state.value, "problems": problems, **receipt}
 
 
 @dataclass(frozen=True, slots=True)

@@ -26,6 +26,7 @@ from fivespot.runtime.objects import rfc3339
 from fivespot.views.explanation.judge import Evaluated
 from fivespot.views.explanation.live import Unread
 from fivespot.views.explanation.verdict import Remedy
+from fivespot.views.wording import server_of_handback
 
 _CLUSTERS: Final = "clusters.cluster.x-k8s.io"
 _MACHINES: Final = "machines.cluster.x-k8s.io"
@@ -41,6 +42,9 @@ _SERVICE_ACCOUNT: Final = f"system:serviceaccount:{names.SYSTEM_NAMESPACE}:5spot
 def remedies(evaluated: Evaluated) -> Iterator[Remedy]:
     """The remedies of an evaluation, the most important first. Commands carry names only."""
     yield from _rights(evaluated)
+    if evaluated.holder is not None:
+        yield Remedy("ExplainMachine", "to see when its server comes back", f"fivespot why {evaluated.holder.key}")
+    yield from _confirmations(evaluated)
     yield from _decisions(evaluated)
     yield from _pauses(evaluated)
     yield from _stop(evaluated)
@@ -62,6 +66,17 @@ def _rights(evaluated: Evaluated) -> Iterator[Remedy]:
     for unread in evaluated.unread:
         if unread.denied and not unread.instead:
             yield Remedy("CheckOwnRight", f"you may not read {unread.resource} {unread.key}", right_to_read(unread))
+
+
+def _confirmations(evaluated: Evaluated) -> Iterator[Remedy]:
+    head = evaluated.snapshot.head
+    for handback in evaluated.reported.unconfirmed:
+        check = "run fivespot-host status" if handback.reason == Reason.NO_RECEIPT else "look with ps"
+        yield Remedy(
+            "ConfirmHandback",
+            f"{check} on {server_of_handback(handback)}; if no kubelet and no Pod runs there, confirm that",
+            f"fivespot confirm {head.namespace}/{head.name} --uid {handback.machine_uid}",
+        )
 
 
 def _decisions(evaluated: Evaluated) -> Iterator[Remedy]:
@@ -90,6 +105,13 @@ def _decisions(evaluated: Evaluated) -> Iterator[Remedy]:
     if evaluated.plan.want is Want.BOOKED and snapshot.booking is not None:
         listing = f"fivespot reclaim {snapshot.head.namespace}/{snapshot.booking.on or snapshot.head.name} --list"
         yield Remedy("ListBookings", "its server is booked; to see the name that --end=NAME takes", listing)
+    host = evaluated.reported.host
+    if host is not None and host.kept_by_owner and host.window_close is None:
+        advice = (
+            "its schedule announces no close, so it stays down until you close and open that schedule; "
+            "ask the owner first, and see which other machines that would hand back"
+        )
+        yield Remedy("ReopenSchedule", advice, f"fivespot tree -n {snapshot.head.namespace}")
     # A machine that is also disabled would stay down after the end of a reclaim.
     disabled = not snapshot.spec.enabled and evaluated.plan.want in (Want.RECLAIMED, Want.TAKEN_BACK, Want.BOOKED)
     for want in (evaluated.plan.want, *([Want.DISABLED] if disabled else [])):

@@ -22,7 +22,7 @@ from fivespot.lending.deadline import DeadlineTerms
 from fivespot.lending.health import OUTRANK_SCHEDULE, Code, Health, Problem, State, health_of
 from fivespot.lending.kinds import MACHINES, Children, LendableKind
 from fivespot.lending.owners import owners_of
-from fivespot.lending.servers import Server
+from fivespot.lending.servers import Server, read_server
 from fivespot.lending.status import Status, read_instant
 from fivespot.runtime import Head, Key, Object
 from fivespot.runtime.errors import ProtocolError
@@ -37,6 +37,7 @@ _LABELS: Final[dict[str, str]] = {
     Want.DISABLED: "Disabled",
     Want.CLUSTER_DELETING: "Cluster deleting",
     Want.TAKEN_BACK: "Taken back",
+    Want.STOPPED_ON_HOST: "Stopped on the host",
 }
 """For the causes whose code does not read well."""
 _ANY_CLOSE: Final = datetime(2000, 1, 1, tzinfo=UTC)
@@ -116,6 +117,8 @@ def read_lending(obj: Object, kind: LendableKind, now: datetime) -> tuple[Machin
         held_until=stamp(_end_of_hold(situation)) if freeze else None,
         overdue_since=stamp(first_missed_deadline(status, health)),
         due_back=stamp(_due_back(situation, status, health, now)),
+        shutdown_end=stamp(_shutdown_end(situation, status, health)),
+        unconfirmed_searches=_unconfirmed_searches(status) if health.not_confirmed else (),
         **_state_fields(head, status, health),
         **_problem_fields(health),
         **_handback_fields(status, cause),
@@ -148,6 +151,7 @@ def _state_fields(head: Head, status: Status, health: Health) -> dict[str, Any]:
         "wanted": health.wanted,
         "lent": health.lent,
         "back": health.back,
+        "vacated": stamp(health.vacated),
         "ready": status.ready,
         "cleanup": stamp(status.next_cleanup),
         "verdict": health.awaited.verdict,
@@ -195,10 +199,21 @@ def _reclaim_fields(situation: Situation, status: Status, now: datetime) -> dict
 
 
 def _due_back(situation: Situation, status: Status, health: Health, now: datetime) -> datetime | None:
+    if health.vacated is not None:
+        return None
     booking = first_booking(situation.own.reclaims, now) if situation.own.reclaims and status.has_objects else None
     if booking is None or booking.start is None:
         return health.deadline.gone_by
     return min(booking.start, health.deadline.gone_by or booking.start)
+
+
+def _shutdown_end(situation: Situation, status: Status, health: Health) -> datetime | None:
+    drain_start = status.next_cleanup if health.state is State.GRACE else None
+    if health.state is State.DRAINING and status.shutdown_requested is not None and not situation.running:
+        # Status dates a shutdown from before its grace period. The Machine ceased to be ready when it was deleted.
+        deleted = status.condition(ConditionType.MACHINE_READY).since
+        drain_start = max(status.shutdown_requested, deleted or status.shutdown_requested)
+    return None if drain_start is None else drain_start + situation.terms.drain
 
 
 def _machine(
@@ -221,6 +236,11 @@ def _end_of_hold(situation: Situation) -> datetime | None:
     """Return the end of its hold, unless another freeze goes on after it."""
     hold = situation.own.hold
     return None if hold is None or situation.surroundings.stopped or situation.surroundings.paused else hold.until
+
+
+def _unconfirmed_searches(status: Status) -> tuple[str, ...]:
+    servers = filter(None, (read_server(handback.server) for handback in status.unconfirmed))
+    return _digests(tuple(search for server in servers for search in server.searches))
 
 
 def _digests(values: tuple[str, ...]) -> tuple[str, ...]:

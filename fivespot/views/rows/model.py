@@ -71,11 +71,14 @@ class MachineRow(_Row, frozen=True, tag="machine"):
     :param booking_lead: the seconds before a booking from which the machine is not wanted.
     :param server_keys: digests of the server's ``keys``; the page gets nothing of an embedded spec, such as an address.
     :param server_searches: those of its ``searches``. A row that has one of them as a key names the same server.
+    :param unconfirmed_searches: the same for servers whose hand-back is not confirmed; the spec may name another now.
     :param set: the ScheduledMachineSet that it is a member of.
     :param entered: the beginning of ``state``, for where ``past`` does not have it.
     :param held_until: the end of its hold, unless the stop or the Cluster's pause keeps it too.
     :param overdue_since: the first deadline that the present Machine missed, if its schedule has opened since.
     :param due_back: the deadline of what is lent now, also for a booking that no controller has reported yet.
+    :param shutdown_end: when the grace period or drain that is under way ends with the machine gone, at the longest.
+    :param vacated: when the server was free, by its guard's receipt.
     :param forecast: the id of its :class:`RowForecast`.
     :param seen: what no status keeps, as far as this process saw it; the feed sets it.
     """
@@ -117,12 +120,15 @@ class MachineRow(_Row, frozen=True, tag="machine"):
     owners: Owners | None = None
     server_keys: tuple[str, ...] = ()
     server_searches: tuple[str, ...] = ()
+    unconfirmed_searches: tuple[str, ...] = ()
     set: str = ""
     entered: int | None = None
     held_since: int | None = None
     held_until: int | None = None
     overdue_since: int | None = None
     due_back: int | None = None
+    shutdown_end: int | None = None
+    vacated: int | None = None
     forecast: str = ""
     past: msgspec.Raw = NO_PAST
     seen: tuple[tuple[int, str], ...] = ()

@@ -2,12 +2,18 @@
 
 from __future__ import annotations
 
+from collections import Counter
 from collections.abc import Mapping
+from datetime import datetime
 from typing import Any, Final
 
 from fivespot.api import Reason
+from fivespot.contract.history import read_history
 from fivespot.contract.history_update import Facts, added, advance
 from fivespot.contract.late import late_reason
+from fivespot.lending.controls import Want
+from fivespot.lending.deadline import SLACK
+from fivespot.lending.servers import read_server
 from fivespot.runtime import Metrics
 
 from ..decide.late import Timeliness
@@ -17,6 +23,7 @@ from ..observe.snapshot import Snapshot
 
 _DRAINING: Final = ("WaitingForPreDrainHook", "DrainingNode", "WaitingForVolumeDetach")
 """Reasons of the Machine's condition Deleting."""
+_WITHOUT_DEADLINE: Final = (Want.RECLAIMED, Want.TAKEN_BACK, Want.DISABLED)
 
 
 def with_history(snapshot: Snapshot, plan: Plan, times: Timeliness, status: dict[str, Any]) -> dict[str, Any]:
@@ -29,26 +36,63 @@ def with_history(snapshot: Snapshot, plan: Plan, times: Timeliness, status: dict
         return status
     exists = "machineRef" in status or "infrastructureRef" in status or "bootstrapRef" in status
     exists = exists or snapshot.disowned is not None
+    host = snapshot.host
+    ready_changed = machine.ready_since if machine is not None else None
     facts = Facts(
         now=snapshot.now,
         wanted=not plan.want.down,
         ready=status.get("ready"),
         exists=exists,
         late=late_reason(status),
-        ready_changed=machine.ready_since if machine is not None else None,
+        ready_changed=host.vacated or ready_changed,
         deadline=stored.handback_deadline,
         renewed=machine is not None and machine.head.uid != stored.machine_uid,
         # Leftovers, and a Machine that only status names, do not take back a hand-back that has begun.
         leaving=exists and (machine is None or machine.deleting or DeleteMachine in map(type, plan.steps)),
         draining=machine is not None and machine.deleting_reason in _DRAINING,
+        unwatched=not exists and _unwanted_during_outage(snapshot, plan),
         missed=times.missed is not None,
         returned=times.returned,
         requested=stored.start_requested,
         watched_for=snapshot.leading_for,
         stalled=stored.problem_reason == Reason.DELETION_STALLED,
+        vacated=host.vacated or stored.host.vacated,
+        unconfirmed_since=_last_in_doubt(snapshot) if host.unconfirmed else None,
     )
     status["history"] = advance(stored.history, facts)
     return status
+
+
+def _last_in_doubt(snapshot: Snapshot) -> datetime:
+    """B18.3: return the time of the latest unconfirmed hand-back, or now if the spec's own server is still in doubt.
+
+    A server that stays cut off fails its next join. The removal of that Machine does not free it either.
+    """
+    unconfirmed = snapshot.host.unconfirmed
+    named = snapshot.spec.server
+    servers = filter(None, (read_server(handback.server) for handback in unconfirmed))
+    return snapshot.now if named is not None and any(map(named.same_as, servers)) else unconfirmed[-1].since
+
+
+def _unwanted_during_outage(snapshot: Snapshot, plan: Plan) -> bool:
+    """B14.11: whether this manager found a lent machine unwanted when it began to lead.
+
+    Without a deadline, status does not tell when it had to go. That may have been seconds or days before.
+    """
+    stored = snapshot.stored
+    without_deadline = plan.want in _WITHOUT_DEADLINE or (plan.want is Want.INACTIVE and snapshot.spec.handback is None)
+    # A booking becomes a reclaim at its start, and that start is a deadline.
+    booked = stored.booked_from is not None and stored.booked_from <= snapshot.now
+    if not without_deadline or booked or stored.shutdown_requested is None:
+        return False
+    # Stored instants are rounded down to the second, so this can be just below zero.
+    led_before_shutdown = snapshot.leading_for - (snapshot.now - stored.shutdown_requested).total_seconds()
+    if not -1 <= led_before_shutdown <= SLACK.total_seconds():
+        return False
+    history = read_history(stored.history)
+    if history is None or history.current is None:
+        return False
+    return (snapshot.now - history.current.wanted).total_seconds() > snapshot.leading_for + 1
 
 
 class HistoryCounters:
@@ -68,6 +112,9 @@ class HistoryCounters:
             metrics.counter("fivespot_machine_handbacks_total", "Hand-backs that have ended or are late.", labels),
             metrics.counter("fivespot_machine_late_handbacks_total", "Hand-backs that were late.", labels),
         )
+        self._unconfirmed = metrics.counter(
+            "fivespot_machine_unconfirmed_handbacks_total", "Hand-backs that were not late, and not confirmed.", labels
+        )
         self._exported: set[str] = set()
 
     def stored(self, record: Record, snapshot: Snapshot, status: Mapping[str, Any]) -> None:
@@ -76,7 +123,7 @@ class HistoryCounters:
         if namespace not in self._exported:
             # Exported as 0 beforehand, or increase() would miss the first count after a restart.
             self._exported.add(namespace)
-            for family in self._families:
+            for family in (*self._families, self._unconfirmed):
                 family.child(namespace)
         before = record.counted
         record.counted = None
@@ -90,6 +137,10 @@ class HistoryCounters:
             for family, amount in zip(self._families, added(before, after), strict=False):
                 if amount:
                     family.child(namespace).inc(amount)
+            if "unconfirmedHandbacks" in status:
+                self._unconfirmed.child(namespace).inc(
+                    (_unconfirmed_by_month(after) - _unconfirmed_by_month(before)).total()
+                )
 
     def in_doubt(self, record: Record, snapshot: Snapshot) -> None:
         """Note a write that failed and may have taken effect: the next status that is read or written tells."""
@@ -99,5 +150,11 @@ class HistoryCounters:
     def forget(self, namespace: str) -> None:
         """Remove the series of a namespace without machines."""
         self._exported.discard(namespace)
-        for family in self._families:
+        for family in (*self._families, self._unconfirmed):
             family.remove_matching(namespace)
+
+
+def _unconfirmed_by_month(stored: object) -> Counter[str]:
+    history = read_history(stored)
+    months = {} if history is None else history.totals(history.updated)
+    return Counter({month: totals.unconfirmed_handbacks for month, totals in months.items()})

@@ -15,6 +15,7 @@ from fivespot.testing.faults import Fail, Rule
 from fivespot.views.rows import lending_row
 from fivespot.views.summaries import summarize_machine
 from simulation.fleet import SCHEDULED_MACHINES, SWITCHES
+from support.page import shown
 from support.rig import Rig
 
 DEADLINE = {"handback": {"deadline": "0s", "reserve": "1m"}, "nodeDrainTimeout": "2m"}
@@ -38,6 +39,8 @@ def close_in(rig: Rig, minutes: int) -> datetime:
 def opinions(rig: Rig, name: str) -> dict[str, Any]:
     obj = rig.do(rig.client.get(SCHEDULED_MACHINES, Key(rig.namespace, name)))
     [check] = rig.json(f"doctor -n {rig.namespace} --check machines")["checks"]
+    notes = " ".join(each["note"] for each in rig.json(f"timeline {name}").get("machines", ()))
+    assert rig.named(name).state("Late") is None or rig.named(name).condition("Late")["message"] in notes
     return {
         "why": (rig.json(f"why {name}")["late"] or {}).get("reason"),
         "doctor": [each["code"] for each in check["findings"]],
@@ -100,6 +103,41 @@ def test_a_machine_that_came_too_late_for_its_window_is_not_shown_as_lent(rig: R
     rig.wait(10)
     assert "machineRef" not in rig.named("latecomer").status
     assert [each["tooShort"] for each in rig.json("timeline latecomer")["machines"][0]["windows"]] == [True]
+
+
+@pytest.mark.contract("C15", "B11.7")
+@pytest.mark.parametrize(("on_failure", "drains"), [("Keep", False), ("HandBack", True)])
+def test_without_a_verdict_why_dates_only_a_drain_that_then_begins(rig: Rig, on_failure: str, drains: bool) -> None:
+    rig.patch(spec=DEADLINE)
+    rig.patch(spec={"handback": {"onScheduleFailure": on_failure}})
+    drain = close_in(rig, 6) - timedelta(minutes=3)
+    rig.of(SWITCHES, "hours").delete()
+    rig.wait(60)
+    assert (rfc3339(drain) in [each["at"] for each in rig.json("why web")["next"]]) is drains
+    rig.wait(240)
+    assert ("machineRef" not in rig.status) is drains
+
+
+@pytest.mark.contract("C15")
+@pytest.mark.parametrize(("hold", "drains"), [("4m", True), ("12m", False)])
+def test_why_foresees_no_drain_after_a_hold_that_lasts_into_the_next_window(rig: Rig, hold: str, drains: bool) -> None:
+    rig.patch(spec=DEADLINE)
+    machine = rig.status["machineRef"]
+    rig.run(f"hold web --for {hold}")
+    rig.run("override set manualschedule/hours --off --for 10m")
+    rig.wait(15)
+    assert any("drain" in each["what"] for each in rig.json("why web")["next"]) is drains
+    rig.wait(13 * 60)
+    assert (rig.status["machineRef"] != machine) is drains
+
+
+def test_the_answer_of_why_promises_no_drain_that_a_hold_prevents(rig: Rig) -> None:
+    rig.run("hold web --for 1h")
+    rig.edit(gracefulShutdownTimeout="4m", enabled=False)
+    rig.wait(15)
+    headline = rig.json("why web")["headline"]
+    assert "hold" in headline
+    assert rig.status["nextCleanup"] not in headline
 
 
 def test_a_hold_is_a_risk_before_the_deadline_and_late_after_it(rig: Rig) -> None:
@@ -188,3 +226,33 @@ def test_doctor_groups_hosts_that_miss_one_deadline_by_what_keeps_them(rig: Rig)
     groups = [[path.partition("/")[2] for path in (each["problem"].split()[0], *each["also"])] for each in late]
     assert groups == [["slow-1", "slow-2"], ["web"]]
     assert rig.named("slow-1").status["message"] in late[0]["problem"]
+
+
+def test_the_page_keeps_the_end_of_a_shutdown_when_its_grace_period_is_over(rig: Rig) -> None:
+    rig.edit(gracefulShutdownTimeout="20m", nodeDrainTimeout="15m")
+    rig.of(rig.system.family.machine).edit(deleteAfterSeconds=600)
+    gone = close_in(rig, 1) + timedelta(minutes=35)
+    for _stage in ("grace", "drain"):
+        rig.wait(660)
+        page = rig.do(shown(rig.client, rig.namespace, "web"))
+        assert page["planned"][-1]["end"] == pytest.approx(gone.timestamp(), abs=2)
+        assert f"{gone:%H:%M}" in page["standing"]["note"]
+
+
+def test_why_under_a_new_name_is_not_as_wanted_until_the_old_name_has_returned_the_server(rig: Rig) -> None:
+    rig.named("old").create(hostID="serial-9")
+    rig.wait(60)
+    rig.named("new").create(hostID="serial-9", enabled=False)
+    rig.wait(10)
+    taking_turns = rig.json("why new")
+    assert taking_turns["verdict"] == "AsWanted"
+    assert f"{rig.namespace}/old" in taking_turns["headline"]
+
+    rig.of(rig.system.family.machine, "old").edit(deleteAfterSeconds=300)
+    rig.named("old").delete()
+    rig.wait(60)
+    kept = rig.json("why new")
+    assert kept["verdict"] == "NotAsWanted"
+    assert kept["remedies"][0]["command"] == f"fivespot why {rig.namespace}/old"
+    rig.wait(400)
+    assert rig.run("why new").exit_code == 0

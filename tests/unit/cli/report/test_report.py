@@ -60,6 +60,7 @@ def test_a_month_is_added_up_with_the_margins_that_would_have_been_enough() -> N
         "missedStarts": 0,
         "interruptedStays": 0,
         "unseenHandbacks": 0,
+        "unconfirmedHandbacks": 0,
     }
     assert (days["withoutRecord"], days["since"], days["onTime"]) == (1, None, None)
 
@@ -90,7 +91,7 @@ def test_the_table_has_a_row_for_each_machine_and_the_total() -> None:
         "a m9 10.0 1 0 100 % 0 0 100 % 1m 2m 2027-01-20",
         "a m10 202.0 20 1 95 % 1 ? 95 % 5m 3m 2027-01-01",
         "b new - - - - - - - - - no record",
-        "TOTAL 212.0 21 1 95 % 1 ? 95 % 5m 3m 2027-01-20",
+        "TOTAL 212.0 21 1 95 % 1 ? 95 % 5m 3m 2027-01-01",
     ]
 
 
@@ -171,4 +172,4 @@ def test_only_what_was_seen_in_time_is_on_time() -> None:
     assert (total["upOnTime"], total["backOnTime"], total["onTime"]) == (0.7, 0.25, 0.75)
     row = as_text(report, all_namespaces=False).splitlines()[3]
     assert " ".join(row.split()) == "host 2.5 11 1 2 70 % 3 2 ? 4 25 % 2m 1m 2027-01-01"
-    assert as_csv(report).splitlines()[1].split(",")[20:] == ["UTC", "2", "3", "4"]
+    assert as_csv(report).splitlines()[1].split(",")[20:] == ["UTC", "2", "3", "4", "0"]
