@@ -7,7 +7,7 @@ from typing import Annotated, Any, Final, Literal
 from pydantic import Field
 
 from fivespot.api.names import GROUP, LABEL_CLUSTERCTL, LABEL_CLUSTERCTL_MOVE, MAX_NAME_LENGTH, SET_KIND
-from fivespot.api.scheduledmachine import NAME_RULE, HostID, Owners, ScheduledMachineSpec
+from fivespot.api.scheduledmachine import NAME_RULE, HostID, Owners, ScheduledMachineSpec, ScheduleReference
 from fivespot.api.types import (
     DNS_SUBDOMAIN_PATTERN,
     LABEL_VALUE_PATTERN,
@@ -63,6 +63,17 @@ class MemberTemplate(ApiModel):
     """The spec of a ScheduledMachine."""
 
 
+class HostSchedule(ScheduleReference):
+    """The schedule of one host, in the set's own namespace."""
+
+    # The pattern alone checks the group: for 2,000 entries a rule would exceed the API server's budget.
+    api_version: Annotated[
+        str,
+        Field(min_length=1, max_length=253, pattern=r"^spotschedules\.5spot\.finos\.org/[A-Za-z0-9][A-Za-z0-9.-]*$"),
+    ]
+    """Group and version of the schedule. The group is spotschedules.5spot.finos.org."""
+
+
 class Host(ApiModel):
     """One server, and how it differs from the template."""
 
@@ -72,6 +83,8 @@ class Host(ApiModel):
     """Identity of the server, such as its serial number: spec.hostID of its ScheduledMachine."""
     owners: Owners | None = None
     """Replaces the template's owners."""
+    schedule: HostSchedule | None = None
+    """Replaces the template's schedule."""
     # No rules on the keys: for 2,000 entries they would exceed the API server's budget.
     labels: (
         Annotated[dict[str, Annotated[str, Field(max_length=63, pattern=LABEL_VALUE_PATTERN)]], Field(max_length=64)]
@@ -162,6 +175,8 @@ class ScheduledMachineSetStatus(ApiModel):
     """The metadata.generation that this status was computed for."""
     hosts: int | None = None
     """Hosts on the list."""
+    own_schedules: int | None = None
+    """Hosts that name another schedule than the template. Absent if there are none."""
     wanted: int | None = None
     """Hosts whose machine should exist now."""
     ready: int | None = None

@@ -295,7 +295,7 @@ def _awaited(status: Status, codes: set[Code], state: State) -> Awaited:
     # A set does not state the verdict. It wants hosts only for an active schedule, or one that was given to a member.
     if (
         (counts := status.counts)
-        and counts.wanted
+        and counts.wanted > counts.own_schedules
         and all(each.reason != Reason.MEMBER_EDITED for each in status.trouble)
     ):
         verdict = True

@@ -114,6 +114,7 @@ class HostCounts(NamedTuple):
     wanted: int
     ready: int
     late: int
+    own_schedules: int = 0
 
 
 class Target(NamedTuple):
@@ -271,7 +272,8 @@ class Status:
         """The counts of a set."""
         if "hosts" not in self.raw:
             return None
-        return HostCounts(*(self._number(field) or 0 for field in HostCounts._fields))
+        fields = ("hosts", "wanted", "ready", "late", "ownSchedules")
+        return HostCounts(*(self._number(field) or 0 for field in fields))
 
     @property
     def trouble(self) -> list[HostNote]:

@@ -695,6 +695,32 @@ spec:
                             maxLength: 512
                             minLength: 1
                           maxItems: 32
+                    schedule:
+                      description: Replaces the template's schedule.
+                      type: object
+                      properties:
+                        apiVersion:
+                          description: Group and version of the schedule. The group is spotschedules.5spot.finos.org.
+                          type: string
+                          pattern: ^spotschedules\.5spot\.finos\.org/[A-Za-z0-9][A-Za-z0-9.-]*$
+                          maxLength: 253
+                          minLength: 1
+                        kind:
+                          description: Kind of the schedule, such as TimeBasedSpotSchedule.
+                          type: string
+                          pattern: ^[A-Z][A-Za-z0-9]*$
+                          maxLength: 63
+                          minLength: 1
+                        name:
+                          description: Name of the schedule.
+                          type: string
+                          pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?([.][a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
+                          maxLength: 253
+                          minLength: 1
+                      required:
+                      - apiVersion
+                      - kind
+                      - name
                     labels:
                       description: Labels of the ScheduledMachine, over those of the template. Keys with a reserved
                         prefix are ignored.
@@ -809,6 +835,9 @@ spec:
                 type: integer
               hosts:
                 description: Hosts on the list.
+                type: integer
+              ownSchedules:
+                description: Hosts that name another schedule than the template. Absent if there are none.
                 type: integer
               wanted:
                 description: Hosts whose machine should exist now.

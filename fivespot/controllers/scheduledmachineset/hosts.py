@@ -11,6 +11,7 @@ import msgspec
 from fivespot.api import names
 from fivespot.api.scheduledmachineset import PLURAL, VERSION
 from fivespot.lending.servers import server_at
+from fivespot.lending.status import text_at
 from fivespot.runtime.objects import Key, Object, Resource, replace
 
 SETS: Final = Resource(names.GROUP, VERSION, PLURAL, names.SET_KIND)
@@ -20,6 +21,7 @@ STOPS: Final = {"enabled": False, "killSwitch": True}
 
 _OF_THE_SERVER: Final = ("hostID", "owners", "bootstrapSpec", "infrastructureSpec")
 """The fields of a member's spec that describe its server, and not the terms of the lending."""
+_REPLACED_BY_HOST: Final = ("priority", "hostID", "owners", "schedule")
 _DEFAULT_PRIORITY: Final = 50
 _canonical = msgspec.json.Encoder(order="deterministic")
 
@@ -43,6 +45,10 @@ class Host(msgspec.Struct, frozen=True):
     def priority(self) -> int:
         return int(self.spec.get("priority", _DEFAULT_PRIORITY))
 
+    @property
+    def schedule(self) -> tuple[str, str]:
+        return schedule_name(self.spec.get("schedule"))
+
 
 class SetSpec(msgspec.Struct, frozen=True, kw_only=True):
     """The spec of a set.
@@ -52,6 +58,7 @@ class SetSpec(msgspec.Struct, frozen=True, kw_only=True):
     :param admission: what each write of a spec says of the set's right to a kubeconfig (F3).
     :param keep: members that are no longer listed are let go instead of deleted.
     :param drain_timeout: the template's ``nodeDrainTimeout``.
+    :param own_schedules: the number of hosts that name another schedule than the template.
     """
 
     name: str
@@ -62,6 +69,7 @@ class SetSpec(msgspec.Struct, frozen=True, kw_only=True):
     keep: bool = False
     admission: str = ""
     drain_timeout: str | None = None
+    own_schedules: int = 0
 
 
 class _Named(msgspec.Struct):
@@ -113,7 +121,13 @@ def read_set(name: str, spec: Mapping[str, Any], created: str = "", admitted: st
         keep=spec.get("whenRemoved") == "Keep",
         admission=f"{created} {admitted}".strip(),
         drain_timeout=template["spec"].get("nodeDrainTimeout"),
+        own_schedules=sum(host.schedule != schedule_name(template["spec"].get("schedule")) for host in hosts),
     )
+
+
+def schedule_name(reference: object) -> tuple[str, str]:
+    """Return the kind and name of a schedule, which identify it at any API version."""
+    return text_at(reference, "kind"), text_at(reference, "name")
 
 
 def expand(spec: SetSpec, host: Host) -> dict[str, Any]:
@@ -156,7 +170,7 @@ def _host(owner: str, template: Mapping[str, Any], entry: Mapping[str, Any], adm
     for field in ("bootstrap", "infrastructure"):
         embedded = spec[f"{field}Spec"]
         spec[f"{field}Spec"] = {**embedded, "spec": _merged(_merged({}, embedded["spec"]), entry.get(field) or {})}
-    spec |= {field: entry[field] for field in ("priority", "hostID", "owners") if entry.get(field) is not None}
+    spec |= {field: entry[field] for field in _REPLACED_BY_HOST if entry.get(field) is not None}
     metadata = template.get("metadata") or {}
     given = {**(metadata.get("labels") or {}), **(entry.get("labels") or {})}
     labels = {key: value for key, value in given.items() if may_set(key)} | {names.LABEL_SET: owner}

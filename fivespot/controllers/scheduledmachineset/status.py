@@ -65,6 +65,8 @@ def build_status(snapshot: Snapshot, plan: Plan, stored: Mapping[str, Any], gene
             stored.get("conditions"), conditions, absent=absent, generation=generation, now=snapshot.now
         ),
     }
+    if snapshot.spec.own_schedules:
+        status["ownSchedules"] = snapshot.spec.own_schedules
     if trouble := _trouble(snapshot, census):
         status["trouble"] = trouble
     return status

@@ -37,7 +37,13 @@ def _waiting_line(spec: SetSpec, members: Mapping[str, Member]) -> list[str]:
     """Return the hosts that need a turn, in the order in which they get one."""
     line = [name for name, host in spec.hosts.items() if _in_line(host, members.get(name))]
     failed_at = {name: at for name in line if name in members and (at := members[name].failed_start)}
-    return [name for name in line if name not in failed_at] + sorted(failed_at, key=failed_at.__getitem__)
+    line = [name for name in line if name not in failed_at] + sorted(failed_at, key=failed_at.__getitem__)
+    if spec.own_schedules:
+        # A host whose schedule is closed may not use its turn for weeks, so it lets those pass whose schedule is open.
+        due = (host for name, host in spec.hosts.items() if name in members and members[name].stage is Stage.DUE)
+        open_schedules = {host.schedule for host in due}
+        line.sort(key=lambda name: spec.hosts[name].schedule not in open_schedules)
+    return line
 
 
 def next_change(members: Mapping[str, Member], now: datetime) -> datetime | None:
