@@ -156,6 +156,12 @@ class ScheduledMachineStatus(ApiModel):
     """The server that the machine was on when that stop began. It stays blocked if the spec comes to name another."""
     taken_back_by: str | None = None
     """Name of the other ScheduledMachine whose reclaim or kill switch keeps this one down."""
+    former_names: list[str] | None = None
+    """Deleted or unlisted ScheduledMachines of its server whose reclaims it obeys, even if its address is edited."""
+    kept_for: str | None = None
+    """The object that would lend the server, while this deleted one stays for its reclaims."""
+    restored_machine_uid: Annotated[str | None, Field(alias="restoredMachineUID")] = None
+    """Uid of the Machine, if that is a backup's copy of one that this object has had before."""
     server_in_use_by: str | None = None
     """Name of the other machine that is on the server while this one is down. The server is not back until it goes."""
     paused_by_cluster_api: Annotated[bool | None, Field(alias="pausedByClusterAPI")] = None

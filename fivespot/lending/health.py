@@ -35,7 +35,13 @@ WORKLOAD_CONDITIONS: Final = (
     ConditionType.NODE_RETURNED,
 )
 """The conditions that the controllers of workload clusters write. The first is the cause of the others."""
-REMARKS: Final = (Reason.MEMBER_EDITED, Reason.MEMBER_KEPT, Reason.WAITING_FOR_SERVER, Reason.SERVER_TAKEN_BACK)
+REMARKS: Final = (
+    Reason.MEMBER_EDITED,
+    Reason.MEMBER_KEPT,
+    Reason.WAITING_FOR_SERVER,
+    Reason.SERVER_TAKEN_BACK,
+    Reason.WAITING_FOR_RESTORE,
+)
 """The reasons in a set's ``status.trouble`` for a host that works as it is."""
 PATIENCE: Final = timedelta(seconds=60)
 """The time that a working controller may take to report a change."""

@@ -23,11 +23,13 @@ def machine_was_ours(machine: Head) -> bool:
     return names.ANNOTATION_UID in machine.annotations
 
 
-def machine_is_restored(machine: MachineView, owner_uid: str, cluster: str) -> bool:
-    """B16.1: whether a Machine may be adopted. One that records our own uid was let go by a person."""
+def machine_is_restored(machine: MachineView, owner_uid: str, cluster: str, *, is_copy: bool = False) -> bool:
+    """B16.1: whether a Machine may be adopted. One that records our own uid is a copy, or was let go by a person."""
     head = machine.head
     marked = head.labels.get(names.LABEL_MACHINE) == head.name and machine.cluster == cluster
-    return marked and head.annotations.get(names.ANNOTATION_UID) not in (None, owner_uid) and head.controller is None
+    recorded = head.annotations.get(names.ANNOTATION_UID)
+    let_go = recorded == owner_uid and not is_copy
+    return marked and recorded is not None and not let_go and head.controller is None
 
 
 def child_is_ours(

@@ -9,6 +9,7 @@ from typing import Any, Final
 
 import msgspec
 
+from fivespot.api import names
 from fivespot.contract import clean
 
 _SSH_PORT: Final = 22
@@ -32,18 +33,27 @@ class Server(msgspec.Struct, frozen=True, gc=False, omit_defaults=True):
             return self.host_id == other.host_id
         return bool(self.endpoint) and self.endpoint == other.endpoint
 
+    def has_other_id(self, other: Server) -> bool:
+        """Whether the two are declared to be different servers, whatever their addresses are."""
+        return bool(self.host_id and other.host_id) and self.host_id != other.host_id
+
+    @property
+    def address_key(self) -> str:
+        """The value of :attr:`keys` that all servers with an id have in common at this address."""
+        return f"also {self.endpoint}"
+
     @property
     def keys(self) -> tuple[str, ...]:
         """The values under which an index lists it."""
         if not self.host_id:
             return (f"only {self.endpoint}",)
-        return (f"id {self.host_id}", f"also {self.endpoint}") if self.endpoint else (f"id {self.host_id}",)
+        return (f"id {self.host_id}", self.address_key) if self.endpoint else (f"id {self.host_id}",)
 
     @property
     def searches(self) -> tuple[str, ...]:
         """The values of :attr:`keys` under which exactly those are listed that mean the same server."""
         if not self.host_id:
-            return f"only {self.endpoint}", f"also {self.endpoint}"
+            return f"only {self.endpoint}", self.address_key
         return (f"id {self.host_id}", f"only {self.endpoint}") if self.endpoint else (f"id {self.host_id}",)
 
     def encode(self) -> str:
@@ -81,6 +91,19 @@ def server_of(spec: Mapping[str, Any]) -> Server | None:
     given = embedded.get("spec") if isinstance(embedded, Mapping) else None
     fields = given if isinstance(given, Mapping) else {}
     return server_at(spec.get("hostID"), fields.get("address"), fields.get("port"))
+
+
+def acknowledges_shared_address(labels: Mapping[str, str]) -> bool:
+    """Whether a ScheduledMachine says that other servers have its address and port on purpose."""
+    return labels.get(names.LABEL_SHARED_ADDRESS) == "true"
+
+
+def shared_address_warning(other_name: str) -> str:
+    """B15.8: return the warning for a ScheduledMachine that has the address of one with another id."""
+    return (
+        f"{other_name} has the same address and port and another hostID, so one server may get two Machines; correct "
+        f"the address, or if it leads to several servers, add the label {names.LABEL_SHARED_ADDRESS}=true"
+    )
 
 
 def read_server(text: object) -> Server | None:

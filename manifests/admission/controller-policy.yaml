@@ -10,7 +10,7 @@
 # - A change of a Machine can prepare its drain, announce it in two labels, and restore its marks; it cannot make the
 #   Machine another, or give its Node any other label.
 # - After a restore it adopts a Machine with both marks and without a controller: it adds the ScheduledMachine of that name
-#   as the controller, unless the Machine records that one's uid.
+#   as the controller.
 # - The only bootstrap data that it can give a Machine are 5spot-no-bootstrap-data, a Secret that does not exist, and only
 #   in place of none: some providers release no object before its Machine names any.
 # - A change of a ScheduledMachine can add and remove our finalizer. In a namespace with access to workload clusters it can
@@ -78,8 +78,6 @@ spec:
         'machine.cluster.x-k8s.io/exclude-wait-for-node-volume-detach', '5spot.finos.org/drain-excluded-by',
         '5spot.finos.org/drain-seconds', '5spot.finos.org/infrastructure-uid', '5spot.finos.org/server',
         '5spot.finos.org/schedule-ref']
-    - name: uid
-      expression: "'5spot.finos.org/scheduled-machine-uid'"
     - name: owners
       expression: object.metadata.?ownerReferences.orValue([])
     - name: oldOwners
@@ -91,8 +89,7 @@ spec:
         && size(variables.owners) == size(variables.oldOwners) + 1
         && variables.oldOwners.all(owner, owner in variables.owners)
         && variables.owners.exists(owner, owner.apiVersion.startsWith('5spot.finos.org/') && owner.kind == 'ScheduledMachine'
-        && owner.name == object.metadata.name && owner.uid != variables.oldAnnotations[variables.uid]
-        && owner.?controller.orValue(false))
+        && owner.name == object.metadata.name && owner.?controller.orValue(false))
     - name: emergency
       expression: "'5spot.finos.org/emergency-reclaim'"
     - name: noData

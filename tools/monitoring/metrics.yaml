@@ -32,6 +32,20 @@ Fleet:
         description: >-
           {{ $value }} ScheduledMachines in {{ $labels.namespace }} are not launchable ({{ $labels.reason }}).
 
+  - name: fivespot_set_hosts_waiting_for_booking
+    type: gauge
+    labels: [namespace, name]
+    leader: true
+    meaning: Hosts of a set that cannot be lent until a booking has ended, although it has not begun.
+    alerts:
+      - name: FivespotHostsWaitingForBooking
+        expr: max by (job, namespace, name) ($metric) > 0
+        for: 10m
+        severity: warning
+        summary: Hosts are idle because of bookings that have not begun.
+        description: >-
+          {{ $value }} hosts of the set {{ $labels.namespace }}/{{ $labels.name }} are not lent until their bookings have ended.
+
   - name: fivespot_machines_by_phase
     type: gauge
     labels: [phase]

@@ -6,7 +6,7 @@ Ids such as D3 in comments are those of the contract.
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Mapping
-from datetime import datetime
+from datetime import datetime, timedelta
 from enum import IntEnum
 from typing import Literal
 
@@ -36,6 +36,8 @@ class Action(IntEnum):
     """Brings the record of a member that is on its way out up to date, where no stop does."""
     DRAIN_TIMEOUT = 9
     """Gives a member that is on its way out the template's ``nodeDrainTimeout``."""
+    DISMISS = 10
+    """Records whether a deleted member may go despite its reclaims, as far as sets are concerned (B15.6)."""
 
 
 class Step(msgspec.Struct, frozen=True):
@@ -70,6 +72,8 @@ class Snapshot(msgspec.Struct, frozen=True, kw_only=True):
     :param restriction: why an administrator forbids everything but stops and turns; "" if nothing is forbidden.
     :param stopped: the restriction is the stop on the Lease, which forbids the stops too, except the kill switch.
     :param resting: hosts that failed in their turn, with the time on the monotonic clock until which they get no other.
+    :param restore_ends: until when a restored set waits for its members; None if it does not.
+    :param still_listed: deleted members with reclaims whose server some set lists.
     """
 
     spec: SetSpec
@@ -82,6 +86,8 @@ class Snapshot(msgspec.Struct, frozen=True, kw_only=True):
     stopped: bool = False
     obstacles: Mapping[tuple[Action, str], Obstacle] = {}
     resting: Mapping[str, float] = {}
+    restore_ends: datetime | None = None
+    still_listed: frozenset[str] = frozenset()
 
     @property
     def hosts(self) -> Mapping[str, Host]:
@@ -135,7 +141,8 @@ def _hosts_with_turn(snapshot: Snapshot, delayed: Iterable[tuple[Action, str]]) 
     """Return the hosts that may create a Machine. A turn is not spent on one that could not use it."""
     failing = {name for action, name in delayed if action in (Action.CREATE, Action.TURN)}
     moving = {name for name, member in snapshot.members.items() if _has_to_move(snapshot, member)}
-    blocked = failing.union(snapshot.awaited, moving)
+    to_arrive = snapshot.hosts.keys() - snapshot.members.keys() if snapshot.restore_ends is not None else ()
+    blocked = failing.union(snapshot.awaited, moving, to_arrive)
     return turns(snapshot.spec, snapshot.members, blocked, snapshot.now) - moving
 
 
@@ -145,7 +152,11 @@ def _needed_steps(snapshot: Snapshot, with_turn: set[str]) -> list[Step]:
     for host in snapshot.hosts.values():
         needed += _listed(snapshot, host, free=host.name in with_turn)
     for member in snapshot.members.values():
-        if not snapshot.lists(member) and not member.obj.head.deleting:
+        if member.obj.head.deleting:
+            unneeded = member.name not in snapshot.still_listed
+            if member.reclaims(snapshot.now) and member.applied.dismissed != unneeded:
+                needed.append(Step(Action.DISMISS, member.name))
+        elif not snapshot.lists(member):
             needed += _unlisted(snapshot, member)
     return sorted(needed, key=lambda step: step.action)
 
@@ -157,6 +168,10 @@ def _seconds_until_changes(snapshot: Snapshot) -> list[float]:
         for member in snapshot.members.values()
         if not snapshot.lists(member) or is_pinned(snapshot, member)
     ]
+    ends.append(snapshot.restore_ends)
+    if any(member.obj.head.deleting and member.reclaims(snapshot.now) for member in snapshot.members.values()):
+        # The edit by which another set lists or drops the server of a deleted member does not wake this one.
+        ends.append(snapshot.now + timedelta(minutes=1))
     if snapshot.spec.max_starting:
         ends.append(next_change(snapshot.members, snapshot.now))
     return [(end - snapshot.now).total_seconds() for end in ends if end]
@@ -174,12 +189,12 @@ def is_kept(snapshot: Snapshot, member: Member) -> bool:
 
 def is_pinned(snapshot: Snapshot, member: Member) -> bool:
     """D9: whether a listed member keeps its server, because the host's entry would move its stop to another."""
-    return _has_to_move(snapshot, member) and member.claimed(snapshot.now)
+    return _has_to_move(snapshot, member) and _keeps_server(snapshot, member)
 
 
 def awaits_move(snapshot: Snapshot, member: Member) -> bool:
     """Whether a member's gate should say that it waits to move: from when it is pinned until it has moved."""
-    return _has_to_move(snapshot, member) and (member.awaits_move or member.claimed(snapshot.now))
+    return _has_to_move(snapshot, member) and (member.awaits_move or _keeps_server(snapshot, member))
 
 
 def host_for(snapshot: Snapshot, member: Member) -> Host:
@@ -196,17 +211,32 @@ def is_over(snapshot: Snapshot, plan: Plan) -> bool:
 
 def _has_to_move(snapshot: Snapshot, member: Member) -> bool:
     """Whether a member gets no turn before its update, because it would start on its old server."""
-    moves = snapshot.lists(member) and _moves(snapshot.hosts[member.name], member)
-    return moves and (member.gated or member.claimed(snapshot.now))
+    moves = snapshot.lists(member) and changes_server(snapshot.hosts[member.name], member)
+    return moves and (member.gated or _keeps_server(snapshot, member))
 
 
-def _moves(host: Host, member: Member) -> bool:
+def _keeps_server(snapshot: Snapshot, member: Member) -> bool:
+    """D9.2: bookings alone move along, unless new owners would get them and their authors could not cancel them."""
+    if member.only_booked(snapshot.now):
+        return member.owners != snapshot.hosts[member.name].spec.get("owners")
+    return member.claimed(snapshot.now)
+
+
+def takes_over(snapshot: Snapshot, other: Member) -> bool:
+    """D9.2: whether a host gets the member that another set has removed and would keep until its bookings end."""
+    return other.down and not other.obj.head.deleting and snapshot.lists(other) and other.only_booked(snapshot.now)
+
+
+def changes_server(host: Host, member: Member) -> bool:
+    """Whether the update of a member to its host's entry takes it off the server that it has."""
     if member.server is None or member.applied.revision == host.revision:
         return False
     return (server := server_of(host.spec)) is None or not server.same_as(member.server)
 
 
 def _restricted(snapshot: Snapshot, step: Step) -> bool:
+    if step.action is Action.CREATE and snapshot.restore_ends is not None:
+        return True
     if step.action is Action.STOP:
         return snapshot.stopped and "killSwitch" not in step.stops
     return bool(snapshot.restriction) and step.action > Action.TURN
@@ -215,7 +245,7 @@ def _restricted(snapshot: Snapshot, step: Step) -> bool:
 def _listed(snapshot: Snapshot, host: Host, *, free: bool) -> Iterator[Step]:
     member = snapshot.members.get(host.name)
     if member is None:
-        if host.name not in snapshot.awaited:
+        if host.name not in snapshot.awaited or takes_over(snapshot, snapshot.awaited[host.name]):
             yield Step(Action.CREATE, host.name, gated=not free)
         return
     if member.obj.head.deleting or not snapshot.lists(member):

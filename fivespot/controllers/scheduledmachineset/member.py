@@ -12,7 +12,9 @@ from fivespot.api import ConditionType, Phase, Reason, names
 from fivespot.contract import clean
 from fivespot.contract.history import read_history
 from fivespot.contract.late import READY_TIMEOUT
-from fivespot.contract.reclaim import Reclaim, with_emergency
+from fivespot.contract.reclaim import Reclaim
+from fivespot.lending.controls import Want
+from fivespot.lending.former_names import standing_reclaims
 from fivespot.lending.health import Code, Health, health_of
 from fivespot.lending.pause import read_pause
 from fivespot.lending.servers import Server, server_of
@@ -33,6 +35,7 @@ class Applied(msgspec.Struct, frozen=True, omit_defaults=True):
     :param labels: keys; ``annotations`` too.
     :param stops: the fields by which the set, and nobody before it, stopped the machine.
     :param removed: the member is on its way out, because its ``host`` has left the list or its ``set`` is deleted.
+    :param dismissed: the member was deleted with reclaims, and need not stay for a set, since none lists its server.
     """
 
     revision: str = ""
@@ -41,6 +44,7 @@ class Applied(msgspec.Struct, frozen=True, omit_defaults=True):
     annotations: tuple[str, ...] = ()
     stops: tuple[str, ...] = ()
     removed: Literal["", "host", "set"] = ""
+    dismissed: bool = False
 
     def encode(self) -> str:
         return msgspec.json.encode(self).decode()
@@ -78,6 +82,7 @@ class Member(msgspec.Struct, frozen=True, kw_only=True):
     :param settled: its status is current, and says that it is as wanted.
     :param down: its status is current, and says that nothing is left of its machine.
     :param outdated: its Machine was made from an earlier spec.
+    :param blocks_only_itself: an earlier release reported its reclaim or kill switch (B15.4).
     """
 
     obj: Object
@@ -100,6 +105,8 @@ class Member(msgspec.Struct, frozen=True, kw_only=True):
     outdated: bool
     launchable: bool
     drain_timeout: str | None = None
+    owners: object = None
+    blocks_only_itself: bool = False
 
     @property
     def name(self) -> str:
@@ -135,17 +142,25 @@ class Member(msgspec.Struct, frozen=True, kw_only=True):
 
     def claimed(self, now: datetime) -> bool:
         """Whether it blocks its server or will: by a reclaim of any kind, or a kill switch that is not the set's."""
-        killed = "killSwitch" in self.stops and "killSwitch" not in self.applied.stops
-        return killed or bool(self._reclaims(now))
+        return self._killed or bool(self.reclaims(now))
+
+    def only_booked(self, now: datetime) -> bool:
+        """Whether it has bookings that are still to come, and nothing blocks its server yet."""
+        reclaims = self.reclaims(now)
+        return bool(reclaims) and not self._killed and not any(each.in_force(now) for each in reclaims)
 
     def held_until(self, now: datetime) -> datetime | None:
         """Return the end of its last hold, reclaim or booking; for one without an end, a day from now."""
-        claims = (read_pause(self.obj.head.annotations), *self._reclaims(now))
+        claims = (read_pause(self.obj.head.annotations), *self.reclaims(now))
         ends = [claim.until or now + timedelta(days=1) for claim in claims if claim is not None]
         return max((end for end in ends if end > now), default=None)
 
-    def _reclaims(self, now: datetime) -> list[Reclaim]:
-        return [each for each in with_emergency(self.obj.head.annotations) if not each.expired(now)]
+    def reclaims(self, now: datetime) -> list[Reclaim]:
+        return standing_reclaims(self.obj.head.annotations, now)
+
+    @property
+    def _killed(self) -> bool:
+        return "killSwitch" in self.stops and "killSwitch" not in self.applied.stops
 
 
 def read_member(obj: Object, ready_timeout: timedelta = READY_TIMEOUT) -> Member:
@@ -180,12 +195,14 @@ def read_member(obj: Object, ready_timeout: timedelta = READY_TIMEOUT) -> Member
         blocked=blocked,
         ready=health.wanted and status.ready,
         waiting=reason == Reason.WAITING_FOR_TURN,
-        settled=health.current and health.settled and not head.deleting,
+        settled=health.current and health.settled and (not head.deleting or "keptFor" in status.raw),
         health=health,
         down=health.current and at_rest and not status.has_machine,
         outdated=status.condition(ConditionType.UP_TO_DATE).is_false,
         launchable=not status.condition(ConditionType.LAUNCHABLE).is_false,
         drain_timeout=spec.get("nodeDrainTimeout"),
+        owners=spec.get("owners"),
+        blocks_only_itself=status.decided_by in (Want.KILLED, Want.RECLAIMED) and not status.raw.get("blocksServer"),
     )
 
 

@@ -17,9 +17,11 @@ from fivespot.contract import clean
 from fivespot.contract.late import READY_TIMEOUT
 from fivespot.controllers.redact import conceal
 from fivespot.controllers.scheduledmachine import Restrictions
+from fivespot.lending.former_names import is_former_name
 from fivespot.lending.kinds import SCHEDULED_MACHINES
 from fivespot.lending.ledger import Account, Ledger, account_of, read_ledger
 from fivespot.lending.servers import server_of
+from fivespot.lending.status import Status
 from fivespot.runtime import (
     DONE,
     AlreadyExistsError,
@@ -55,6 +57,8 @@ from . import events, writes
 from .decide import Action, Obstacle, Snapshot, Step, decide, is_over
 from .hosts import SETS, SetSpec, host_keys, read_set, server_keys
 from .member import Member, Note, Stage, left_by_set, read_member
+from .notes import waiting_for_booking
+from .restore import is_restored, restore_ends
 from .status import build_status
 
 CONTROLLER: Final = "scheduledmachineset"
@@ -92,6 +96,8 @@ class _Record:
 
     :ivar seen: the generation whose edit has been judged.
     :ivar gone: the totals of deleted members that status does not have yet, by uid.
+    :ivar restored: the set is a copy that may still be waiting for members; None until it has been read.
+    :ivar idle_hosts: the number of hosts that wait for the end of a booking.
     """
 
     inputs: tuple[bytes, str] = (b"", "")
@@ -100,6 +106,8 @@ class _Record:
     obstacles: dict[tuple[Action, str], Obstacle] = field(default_factory=dict)
     resting: dict[str, float] = field(default_factory=dict)
     seen: int = 0
+    restored: bool | None = None
+    idle_hosts: int = 0
     gone: dict[str, Account] = field(default_factory=dict)
     status: StatusRecord = field(default_factory=StatusRecord)
 
@@ -130,6 +138,13 @@ class SetReconciler:
         self._restrictions = restrictions
         self._read = partial(read_member, ready_timeout=ready_timeout)
         self._writer = StatusWriter(context, SETS, self.sets.get, _RULES)
+        context.metrics.reading(
+            "fivespot_set_hosts_waiting_for_booking",
+            "Hosts of a set that cannot be lent until a booking has ended, although it has not begun.",
+            ("namespace", "name"),
+            lambda: [(tuple(key), float(each.idle_hosts)) for key, each in self.records.items() if each.idle_hosts],
+            leader_only=True,
+        )
 
     async def reconcile(self, key: Key) -> Result:
         obj = self.sets.get(key)
@@ -171,6 +186,17 @@ class SetReconciler:
         values = [f"{member.head.namespace}/{value}" for value in server.searches] if server is not None else []
         return sorted({key for value in values for key in self.sets.keys_by_index(_BY_SERVER, value)})
 
+    def _still_listed(self, members: Iterable[Member]) -> frozenset[str]:
+        """B15.6: return the deleted members with reclaims whose server a living set lists, or else their name."""
+        listed = set()
+        for member in members:
+            if member.obj.head.deleting and member.reclaims(self._context.clock.now()):
+                by_name = self.sets.keys_by_index(_BY_HOST, str(member.obj.key))
+                keys = by_name if member.server is None else self._listing_server(member.obj)
+                if any(obj is not None and not obj.head.deleting for obj in map(self.sets.get, keys)):
+                    listed.add(member.name)
+        return frozenset(listed)
+
     async def _run(self, obj: Object, record: _Record) -> Result:
         snapshot = self._observe(obj, record)
         plan = decide(snapshot)
@@ -194,10 +220,18 @@ class SetReconciler:
 
     async def _clean_up(self, key: Key) -> Result:
         """D9: delete the members that a deleted set has left behind, once they no longer block a server."""
-        left = (self._read(each) for each in self.members.by_index(_BY_SET, str(key)) if left_by_set(each.head))
-        members = {member.name: member for member in left if "enabled" in member.stops}
+        found = self.members.by_index(_BY_SET, str(key))
+        left = (self._read(each) for each in found if left_by_set(each.head) or each.head.deleting)
+        members = {member.name: member for member in left if "enabled" in member.stops or member.obj.head.deleting}
         spec, now = SetSpec(name=key.name, hosts={}), self._context.clock.now()
-        snapshot = Snapshot(spec=spec, members=members, now=now, deleting=True, restriction=self._restriction())
+        snapshot = Snapshot(
+            spec=spec,
+            members=members,
+            now=now,
+            deleting=True,
+            restriction=self._restriction(),
+            still_listed=self._still_listed(members.values()),
+        )
         plan = decide(snapshot)
         if members and not self._only_planned(key, plan.steps):
             for step in plan.steps:
@@ -234,10 +268,16 @@ class SetReconciler:
         }
         others = (record.members[name] for name in sorted(each.head.name for each in foreign))
         clock = self._context.clock
+        if record.restored is None:
+            record.restored = is_restored(obj.head, Status(obj.read(_Body).status))
+        waits_until = None
+        if record.restored and absent:
+            waits_until = restore_ends([obj.head, *(each.head for each in found)], clock.now())
+        record.restored = waits_until is not None
         return Snapshot(
             spec=record.spec,
             members={each.head.name: record.members[each.head.name] for each in found},
-            awaited={other.name: other for other in others if other.applied.removed},
+            awaited={other.name: other for other in others if is_former_name(other.obj.head)},
             now=clock.now(),
             monotonic=clock.monotonic(),
             deleting=obj.head.deleting,
@@ -245,6 +285,8 @@ class SetReconciler:
             stopped=bool(self._restrictions.stopped),
             obstacles=record.obstacles,
             resting=record.resting,
+            restore_ends=waits_until,
+            still_listed=self._still_listed(record.members.values()),
         )
 
     async def _act(self, obj: Object, record: _Record, snapshot: Snapshot, steps: Sequence[Step]) -> None:
@@ -290,6 +332,9 @@ class SetReconciler:
 
     async def _create(self, key: Key, snapshot: Snapshot, step: Step) -> EventNote | None:
         spec = snapshot.spec
+        if (removed := snapshot.awaited.get(step.name)) is not None:
+            await self._patch(removed, writes.adoption(snapshot, step, removed))
+            return events.ADOPTED
         # With adoption the read comes first: a quota that is used up refuses a creation before its name is looked at.
         found = await self._find(key) if spec.adopt else None
         if found is None:
@@ -335,6 +380,7 @@ class SetReconciler:
         before, gone = read_ledger(stored), dict(record.gone)
         ledger = Ledger(before.total) if snapshot.deleting else await self._ledger(obj, snapshot, before, gone, going)
         status = build_status(snapshot, plan, stored, obj.head.generation) | ledger.status()
+        record.idle_hosts = len(waiting_for_booking(snapshot))
         urgent = stored.get("observedGeneration") != obj.head.generation or ledger.leaving != before.leaving
         interval = 0.0 if urgent else max(1.0, len(snapshot.members) / _HOSTS_PER_SECOND)
         await self._writer.write(obj, record.status, stored, status, interval=lambda: interval)

@@ -13,6 +13,7 @@ from fivespot.runtime.objects import Condition, set_conditions
 from .decide import Action, Obstacle, Plan, Snapshot, Step, is_kept, is_pinned
 from .hosts import Host
 from .member import Member, Note
+from .notes import sharing_an_address, waiting_for_booking, waiting_for_restore
 
 _NOTES: Final = 20
 _CODES: Final = tuple(Code)
@@ -33,6 +34,7 @@ class _Census(NamedTuple):
     :param kept: those of them that are down, and stay because of somebody's stop.
     :param blocked: by name, the hosts that another ScheduledMachine keeps from their server.
     :param failed: outstanding steps whose last attempt failed.
+    :param idle: hosts that cannot be lent before their bookings.
     """
 
     listed: list[tuple[Host, Member]]
@@ -40,6 +42,7 @@ class _Census(NamedTuple):
     kept: list[Member]
     blocked: list[tuple[str, Note]]
     failed: list[tuple[Step, Obstacle]]
+    idle: list[tuple[str, Note]]
 
     @property
     def lasting_failure(self) -> Note | None:
@@ -53,6 +56,8 @@ def build_status(snapshot: Snapshot, plan: Plan, stored: Mapping[str, Any], gene
     counts = _counts(snapshot, census)
     unwanted = sum(not (member.wanted or member.blocked) for _, member in census.listed)
     message = _message(counts, unwanted=unwanted)
+    if census.idle:
+        message += f", {len(census.idle)} idle until a booking ends"
     conditions = _conditions(snapshot, plan, census, message)
     present = {condition.type for condition in conditions}
     absent = [each for each in (ConditionType.RECONCILING, ConditionType.STALLED) if each not in present]
@@ -85,7 +90,7 @@ def _take_census(snapshot: Snapshot, plan: Plan) -> _Census:
     failed = [
         (step, obstacle) for step in plan.needed if (obstacle := snapshot.obstacles.get((step.action, step.name)))
     ]
-    return _Census(listed, unlisted, kept, blocked, failed)
+    return _Census(listed, unlisted, kept, blocked, failed, waiting_for_booking(snapshot))
 
 
 def _counts(snapshot: Snapshot, census: _Census) -> dict[str, int]:
@@ -140,7 +145,7 @@ def _worst_grade(snapshot: Snapshot, census: _Census, *, has_work: bool) -> Grad
     """Return the worst health of the members and of the set's own work."""
     grades = [member.health.grade for _, member in census.listed]
     grades += [member.health.grade for member in census.unlisted if not member.down]
-    if census.failed:
+    if census.failed or census.idle:
         grades.append(Grade.IN_TROUBLE)
     elif has_work:
         grades.append(Grade.PAUSED if snapshot.stopped else Grade.CHANGING)
@@ -156,7 +161,9 @@ def _trouble(snapshot: Snapshot, census: _Census) -> list[dict[str, str]]:
         if member.trouble and (snapshot.lists(member) or not member.down)
     ]
     notes: dict[str, Note] = {}
-    for name, note in (*refused, *troubled, *census.blocked, *_remarks(snapshot, census.listed, census.kept)):
+    # The wait for a restore comes first, because a new leader learns of it from these notes.
+    problems = (*waiting_for_restore(snapshot), *refused, *troubled, *census.idle, *sharing_an_address(snapshot))
+    for name, note in (*problems, *census.blocked, *_remarks(snapshot, census.listed, census.kept)):
         notes.setdefault(name, note)
     shown = list(notes.items())[:_NOTES]
     return [{"name": name, "reason": note.reason, "message": note.message} for name, note in shown]
@@ -183,7 +190,9 @@ def _awaiting(snapshot: Snapshot, other: Member) -> Note:
 
 def _remarks(snapshot: Snapshot, listed: list[tuple[Host, Member]], kept: list[Member]) -> Iterator[tuple[str, Note]]:
     for _, member in listed:
-        if is_pinned(snapshot, member):
+        if member.obj.head.deleting and member.reclaims(snapshot.now):
+            yield member.name, Note(Reason.MEMBER_KEPT, "it was deleted, and is created again when its reclaims end")
+        elif is_pinned(snapshot, member):
             message = (
                 "its entry names another server; it keeps the old one, and starts on neither, until its reclaims, "
                 "bookings and kill switch have ended"
@@ -200,7 +209,9 @@ def _remarks(snapshot: Snapshot, listed: list[tuple[Host, Member]], kept: list[M
             yield member.name, Note(Reason.MEMBER_EDITED, message)
     for member in sorted(kept, key=lambda member: member.name):
         state = "belongs to another Cluster" if member.name in snapshot.hosts else "is off the list"
-        if member.claimed(snapshot.now):
+        if member.blocks_only_itself:
+            why = "of a reclaim or kill switch from before release 0.4.0, which keeps no other name of the server down"
+        elif member.claimed(snapshot.now):
             why = "its reclaim, booking or kill switch protects the server under every name for as long as it lasts"
         else:
             delete = f"kubectl delete sm {member.name} -n {member.obj.head.namespace}"

@@ -6,9 +6,10 @@ from collections.abc import Container, Iterable, Mapping
 from typing import Any
 
 from fivespot.api import names
+from fivespot.lending.former_names import booked_servers_after_move
 from fivespot.runtime.objects import merge_diff, replace
 
-from .decide import Action, Snapshot, Step, awaits_move, ends_kill_switch, host_for
+from .decide import Action, Snapshot, Step, awaits_move, changes_server, ends_kill_switch, host_for, is_pinned
 from .hosts import STOPS, Host, SetSpec, digest, expand, may_set, without_stops
 from .member import Applied, Member
 
@@ -39,10 +40,13 @@ def why_not_adopted(spec: SetSpec, found: Member) -> str:
 
 
 def adoption(snapshot: Snapshot, step: Step, found: Member) -> dict[str, Any]:
-    """Return the patch that makes a ScheduledMachine a member. Its stops stay its own."""
-    member = replace(found, applied=Applied())
-    change = _update(snapshot.spec, host_for(snapshot, member), member)
-    change["metadata"]["annotations"][names.ANNOTATION_AWAIT_TURN] = "" if step.gated else None
+    """Return the patch that makes a ScheduledMachine a member. Its stops stay its own, but not another set's."""
+    member = found if found.name in snapshot.awaited else replace(found, applied=Applied())
+    change = _update(snapshot, member)
+    gate = "" if step.gated else None
+    change["metadata"]["annotations"][names.ANNOTATION_AWAIT_TURN] = (
+        names.AWAITS_MOVE if is_pinned(snapshot, member) else gate
+    )
     return change
 
 
@@ -65,10 +69,13 @@ def patch(snapshot: Snapshot, step: Step, member: Member) -> dict[str, Any]:
             marks = dict.fromkeys((names.ANNOTATION_SET_APPLIED, names.ANNOTATION_AWAIT_TURN))
             spec = _taking_back(ended.intersection(member.applied.stops) - snapshot.spec.stops)
             return {"metadata": {"labels": {names.LABEL_SET: None}, "annotations": marks}, "spec": spec}
+        case Action.DISMISS:
+            applied = replace(member.applied, dismissed=member.name not in snapshot.still_listed)
+            return {"metadata": {"annotations": {names.ANNOTATION_SET_APPLIED: applied.encode()}}}
         case Action.DRAIN_TIMEOUT:
             return _drain_timeout(snapshot.spec, member)
         case _:
-            return _update(snapshot.spec, host_for(snapshot, member), member)
+            return _update(snapshot, member)
 
 
 def _drain_timeout(spec: SetSpec, member: Member) -> dict[str, Any]:
@@ -83,7 +90,9 @@ def _taking_back(stops: Container[str]) -> dict[str, bool]:
     return {field: not value for field, value in STOPS.items() if field in stops}
 
 
-def _update(spec: SetSpec, host: Host, member: Member) -> dict[str, Any]:
+def _update(snapshot: Snapshot, member: Member) -> dict[str, Any]:
+    spec = snapshot.spec
+    host = host_for(snapshot, member)
     before = member.applied
     annotations: dict[str, str | None] = {
         names.ANNOTATION_SET_APPLIED: _applied(host, spec.stops.intersection(before.stops)).encode(),
@@ -92,6 +101,10 @@ def _update(spec: SetSpec, host: Host, member: Member) -> dict[str, Any]:
     change: dict[str, Any] = {"metadata": {"annotations": annotations}, "spec": {}}
     if before.revision != host.revision:
         annotations |= _replacing(before.annotations, host.annotations)
+        if member.server is not None and changes_server(host, member) and member.only_booked(snapshot.now):
+            # D9.2: nobody knows whether the new address is the same server, so the bookings cover both from now on.
+            booked = booked_servers_after_move(member.obj.head.annotations, member.server, snapshot.now)
+            annotations[names.ANNOTATION_BOOKED_SERVERS] = booked
         if _ends_access_unchecked(spec, host, member):
             annotations[names.ANNOTATION_SET_ADMISSION] = names.SET_UNCHECKED
         change["metadata"]["labels"] = _replacing(before.labels, host.labels)

@@ -8,8 +8,9 @@ from typing import Final, NamedTuple
 
 import msgspec
 
-from fivespot.api import ConditionType
-from fivespot.lending.servers import Server, server_of
+from fivespot.api import ConditionType, Reason, names
+from fivespot.lending.former_names import is_former_name
+from fivespot.lending.servers import Server, acknowledges_shared_address, server_of
 from fivespot.lending.status import Status, text_at, value_at
 from fivespot.runtime import Key, Object
 from fivespot.views.wording import listed, natural
@@ -28,6 +29,7 @@ class _Use(NamedTuple):
 
     :param spec: the infrastructure spec, where nothing else identifies a server and this may.
     :param outdated: its Machine was made from an earlier spec, which may have named another server.
+    :param needs_own_address: nobody has said that its address leads to several servers.
     """
 
     key: Key
@@ -37,6 +39,8 @@ class _Use(NamedTuple):
     enabled: bool
     running: bool
     outdated: bool
+    needs_own_address: bool
+    leaving: bool
 
 
 def check_servers(machines: Iterable[Object], result: CheckResult) -> None:
@@ -54,6 +58,7 @@ def check_servers(machines: Iterable[Object], result: CheckResult) -> None:
         if len({use.key.namespace for use in group}) > 1:
             advice = f"Turns, reclaims and kill switches apply only within a namespace, so keep to one. {_DISTINGUISH}"
             result.warning("ServerShared", f"{_listed(group)} name one server in different namespaces", advice)
+    _check_addresses(uses, result)
     on_schedule, with_spec = defaultdict[object, list[_Use]](list), defaultdict[object, list[_Use]](list)
     for use in uses:
         if use.enabled:
@@ -73,6 +78,24 @@ def check_servers(machines: Iterable[Object], result: CheckResult) -> None:
         )
 
 
+def _check_addresses(uses: Iterable[_Use], result: CheckResult) -> None:
+    """Report different ids at one address and port, which a copied row or a new DHCP lease leaves behind."""
+    at_address = defaultdict[tuple[str, str], list[_Use]](list)
+    for use in uses:
+        if use.server is not None and use.server.host_id and use.server.endpoint and not use.leaving:
+            at_address[use.key.namespace, use.server.endpoint].append(use)
+    for group in _shared(at_address.values()):
+        unacknowledged = [use.key.name for use in group if use.needs_own_address]
+        if unacknowledged and len({use.server for use in group}) > 1:
+            result.warning(
+                Reason.ADDRESS_SHARED,
+                f"{_listed(group)} have one address and port, and different hostIDs",
+                "One server may get two Machines, so correct the address. If it leads to several servers:",
+                f"kubectl -n {group[0].key.namespace} label --overwrite sm {' '.join(unacknowledged)} "
+                f"{names.LABEL_SHARED_ADDRESS}=true",
+            )
+
+
 def _use(obj: Object) -> _Use:
     body = obj.decode(truncate=True)
     spec, status = body.get("spec") or {}, Status(body.get("status"))
@@ -84,9 +107,11 @@ def _use(obj: Object) -> _Use:
         server=server,
         spec=msgspec.json.encode([kind, given], order="sorted") if telling else b"",
         schedule=(text_at(spec, "schedule", "kind"), text_at(spec, "schedule", "name")),
-        enabled=spec.get("enabled") is not False,
+        enabled=spec.get("enabled") is not False and not obj.head.deleting,
         running=status.has_machine,
         outdated=status.condition(ConditionType.UP_TO_DATE).is_false,
+        needs_own_address=not acknowledges_shared_address(obj.head.labels),
+        leaving=is_former_name(obj.head),
     )
 
 

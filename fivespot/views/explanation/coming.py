@@ -63,7 +63,7 @@ def _by_the_plan(evaluated: Evaluated) -> Iterator[Next]:
         yield Next(plan.wake, f"replacement {plan.replaced.count} is created")
     elif evaluated.remembered and plan.phase is Phase.ERROR:
         yield Next(None, "will be retried within 5 min, and at once when something changes that could help")
-    elif snapshot.head.deleting and not plan.overdue:
+    elif snapshot.head.deleting and not plan.overdue and not snapshot.stored.kept_for:
         yield Next(deletion_limit(snapshot), "the deletion has taken too long: a Warning is sent")
     elif plan.settled and plan.want is Want.ACTIVE and plan.replaced.count and plan.wake is not None:
         yield Next(plan.wake, "it has been ready for long enough: the replacement back-off is reset")

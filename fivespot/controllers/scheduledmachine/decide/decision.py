@@ -30,6 +30,7 @@ from .adoption import with_adoption
 from .common_plans import unprepared, unreadable, waiting, waking
 from .down import decide_down
 from .plan import CreateChildren, DeleteMachine, DropFinalizer, PatchMachine, Plan
+from .protection import protection_warnings
 from .up import decide_up
 
 _WHILE_RECREATED = (PROVIDER_NOT_FOUND, STATUS_ACTIVE_MISSING)
@@ -85,7 +86,9 @@ def _add_reminders(snapshot: Snapshot, plan: Plan) -> Plan:
     if snapshot.booking or snapshot.others.taken_back or may_have_reclaims(snapshot.head.annotations):
         reclaims = list_reclaims(snapshot.head.annotations, snapshot.now)
         plan = waking(plan, _next_turn_of_reclaims(snapshot, reclaims))
-        plan = replace(plan, events=(*plan.events, *_reclaim_warnings(snapshot, reclaims)))
+        plan = replace(plan, events=(*plan.events, *_reclaim_warnings(reclaims)))
+    if warnings := tuple(protection_warnings(snapshot, plan)):
+        plan = replace(plan, events=(*plan.events, *warnings))
     if not isinstance(snapshot.world.resolution, Resolved):
         plan = replace(plan, recheck=True)
     return plan
@@ -121,19 +124,14 @@ def _next_turn_of_reclaims(snapshot: Snapshot, reclaims: list[Reclaim]) -> datet
     return min((at for at in changes if at is not None and at > snapshot.now), default=None)
 
 
-def _reclaim_warnings(snapshot: Snapshot, reclaims: list[Reclaim]) -> Iterator[EventNote]:
-    """Warn of reclaims that are malformed, or that the deletion of the ScheduledMachine takes with it."""
+def _reclaim_warnings(reclaims: list[Reclaim]) -> Iterator[EventNote]:
+    """Warn of reclaims that are malformed."""
     malformed = [each for each in reclaims if each.problem]
     for each in malformed[:MAX_RECLAIMS]:
         message = f"{each}; correct it, or remove it with fivespot reclaim --end={each.name}"
         yield EventNote(
             reason=Reason.RECLAIM_MALFORMED, message=message, warning=True, once=f"{each.key}/{each.problem}"
         )
-    if snapshot.head.deleting:
-        named = [each for each in reclaims if each.name]
-        for each in named[:MAX_RECLAIMS]:
-            message = f"the deletion of this object ends a reclaim, so tell its author or make it again: {each}"
-            yield EventNote(reason=Reason.RECLAIM_UNMET, message=message, warning=True, once=each.key)
 
 
 def _next_turn_of_close(snapshot: Snapshot, want: Want) -> datetime | None:

@@ -31,6 +31,7 @@ from .common_plans import (
 )
 from .drain import drain_end, drain_message, drain_patch
 from .plan import DeleteChildren, DeleteMachine, DropFinalizer, Plan
+from .protection import ONLY_ITSELF, blocks_only_itself, kept_for, kept_or_let_go
 from .release import name_bootstrap_data, releasing, with_release
 from .stalls import while_removing
 
@@ -52,7 +53,10 @@ def _take_away(snapshot: Snapshot, verdict: EffectiveVerdict, want: Want) -> Pla
     if snapshot.head.deleting and _ORPHAN in snapshot.head.finalizers:
         # Decided when the deletion is first seen: later the collector has removed the owner reference from the
         # Machine, or is about to, and a cache cannot tell which.
-        return replace(_settled(snapshot, verdict, want), message="deleted with --cascade=orphan; the machine stays")
+        plan = _settled(snapshot, verdict, want)
+        if snapshot.world.machine is None and not plan.steps:
+            return plan
+        return replace(plan, steps=(DropFinalizer(),), message="deleted with --cascade=orphan; the machine stays")
     capi = snapshot.world.capi
     if capi.installed is Known.NO:
         # B3.4: without Cluster API there can be no children.
@@ -118,6 +122,9 @@ def _grace(snapshot: Snapshot, verdict: EffectiveVerdict, want: Want, machine: M
 def grace_end(snapshot: Snapshot, want: Want, begun: datetime) -> datetime:
     """Return when the Machine is to be deleted, for a shutdown that began at ``begun``."""
     if not snapshot.ruling().grace:
+        return begun
+    if snapshot.restored_machine is not None and snapshot.machine_is_copy:
+        # B16.4: the copy runs no jobs, and its provider may be joining a server that the owner is using.
         return begun
     deadline = snapshot.deadline
     close = deadline.close if want is Want.HANDING_BACK else None
@@ -273,23 +280,26 @@ def _settled(snapshot: Snapshot, verdict: EffectiveVerdict, want: Want) -> Plan:
     phase = Phase.DISABLED if reclaimed and not snapshot.spec.enabled else cause.rests_in
     unknown = want is Want.INACTIVE and not verdict.known
     message = _without_verdict(snapshot) if unknown else in_words(cause.rests, snapshot, want)
-    if snapshot.others.in_use and not snapshot.head.deleting and snapshot.stored.blocks_server(cause):
+    stays = not snapshot.head.deleting or bool(kept_for(snapshot))
+    if snapshot.others.in_use and stays and snapshot.stored.blocks_server(cause):
         # B15.3: the owner has asked for the server, and does not have it yet.
         waits = Plan(want, verdict, Phase.SHUTTING_DOWN, Reason.WAITING_FOR_SERVER, snapshot.others.in_use)
         return replace(waits, nothing_left=True, replaced=snapshot.stored.replaced)
+    if blocks_only_itself(snapshot, want):
+        message = f"{message}; {ONLY_ITSELF}"
     if snapshot.others.in_use_by:
         message = f"{message}; its server is not back, because the machine {snapshot.others.in_use_by} is on it"
-    return Plan(
+    plan = Plan(
         want,
         verdict,
         phase,
         want.value,
         message,
-        steps=(DropFinalizer(),) if snapshot.head.deleting else (),
         settled=True,
         nothing_left=True,
         replaced=snapshot.stored.replaced,
     )
+    return kept_or_let_go(snapshot, plan) if snapshot.head.deleting else plan
 
 
 def in_words(text: str, snapshot: Snapshot, want: Want) -> str:
@@ -352,6 +362,10 @@ def allowance(snapshot: Snapshot) -> timedelta:
 
 def overdue(snapshot: Snapshot, plan: Plan) -> Plan:
     """B3.3: report an overdue deletion once, and force it only when the administrator asked for that."""
+    protects = bool(kept_for(snapshot))
+    # B15.6: waiting for a reclaim is not overdue. Status tells of that wait while a new leader's caches are empty.
+    if (protects and plan.nothing_left) or snapshot.stored.kept_for:
+        return plan
     due = deletion_limit(snapshot)
     if snapshot.now < due:
         return waking(plan, due)
@@ -360,7 +374,7 @@ def overdue(snapshot: Snapshot, plan: Plan) -> Plan:
     message = f"deletion has taken more than {minutes} min and still waits: {what}"
     event = EventNote(reason=FINALIZER_TIMEOUT, message=message, warning=True, once=snapshot.head.uid)
     plan = replace(plan, events=(*plan.events, event), overdue=True)
-    if not snapshot.force_finalizer or any(isinstance(step, DropFinalizer) for step in plan.steps):
+    if protects or not snapshot.force_finalizer or any(isinstance(step, DropFinalizer) for step in plan.steps):
         return plan
     # Removing the finalizer must not depend on any step or answer of the plan.
     return replace(plan, ask=None, recheck=True, steps=(*plan.steps, DropFinalizer(forced=True)))

@@ -10,7 +10,7 @@ from datetime import datetime, timedelta
 
 from fivespot.api import Phase, Reason, names
 from fivespot.lending.child_kinds import BACK_OFF, REMOTE_FINALIZER
-from fivespot.lending.cluster_api import MachineView
+from fivespot.lending.cluster_api import Known, MachineView
 from fivespot.lending.status import read_instant
 from fivespot.runtime.objects import replace
 from fivespot.runtime.telemetry import EventNote
@@ -64,6 +64,13 @@ def while_removing(snapshot: Snapshot, plan: Plan) -> Plan:
         if snapshot.machine is not None and snapshot.machine.provider_id and snapshot.now < due:
             return waking(plan, due)
     remedy = f"check that the provider runs, and give the object what it lacks: {_kubectl('edit', child)}{_wake(child)}"
+    cluster = snapshot.world.cluster
+    if snapshot.head.deleting and (cluster.deleting or cluster.exists is Known.NO):
+        # This is how the deletion of a namespace looks. Its Secrets are gone by now, and nothing can be created in it.
+        remedy = (
+            "if the namespace is being deleted, the provider has lost its Secrets for good; then reset the server by "
+            f"hand, and let the object go: {_drop_finalizers(child)}"
+        )
     if complaint.hostless and REMOTE_FINALIZER in child.head.finalizers:
         remedy = f"it got no host from its pool, so there is nothing to clean up; let it go: {_let_go(child)}"
     return _stalled(plan, Reason.DELETION_STALLED, child, "is not released", complaint, remedy)
@@ -101,6 +108,12 @@ def _let_go(child: Child) -> str:
         {"op": "remove", "path": finalizer},
     ]
     return f"{_kubectl('patch', child)} --type=json -p '{json.dumps(steps, separators=(',', ':'))}'"
+
+
+def _drop_finalizers(child: Child) -> str:
+    """Return the command that removes all finalizers, and fails on the next object of that name."""
+    change = {"metadata": {"uid": child.head.uid, "finalizers": None}}
+    return f"{_kubectl('patch', child)} --type=merge -p '{json.dumps(change, separators=(',', ':'))}'"
 
 
 def _stalled(plan: Plan, reason: Reason, child: Child, what: str, complaint: Complaint, remedy: str) -> Plan:

@@ -2,14 +2,14 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
 from datetime import datetime
 
 import msgspec
 
 from fivespot.api import names
 from fivespot.contract import clean
-from fivespot.contract.reclaim import may_have_reclaims, read_reclaims
+from fivespot.contract.reclaim import Reclaim, may_have_reclaims, read_reclaims
 from fivespot.lending.bookings import first_booking
 from fivespot.lending.status import read_instant
 from fivespot.runtime.objects import rfc3339
@@ -39,7 +39,12 @@ class Booking(msgspec.Struct, frozen=True):
 
 def read_booking(annotations: Mapping[str, str], now: datetime, on: str = "") -> Booking | None:
     """Return the first booking of one ScheduledMachine."""
-    found = first_booking(read_reclaims(annotations), now) if may_have_reclaims(annotations) else None
+    return first_of(read_reclaims(annotations), now, on) if may_have_reclaims(annotations) else None
+
+
+def first_of(reclaims: Iterable[Reclaim], now: datetime, on: str) -> Booking | None:
+    """Return the first booking among some reclaims of one ScheduledMachine."""
+    found = first_booking(reclaims, now)
     if found is None or found.start is None:
         return None
     return Booking(found.start, found.until, str(found), found.limited, on)

@@ -37,6 +37,10 @@ class Others(msgspec.Struct, frozen=True):
     :param in_use: one has objects on the server, or is creating them; ``in_use_by`` is its name.
     :param has_machine: a Machine is among those objects.
     :param running: one has a Machine that is not being deleted.
+    :param former_names: those on their way out whose reclaims apply to this one, wherever its spec points by now.
+    :param same_address: the name of one with this address and another ``hostID``, unless that is acknowledged.
+    :param named_by: a living one that relies on this one's reclaims or kill switch, with its kind.
+    :param carry_our_reclaims: there are living ones, and each has all of this one's reclaims itself.
     """
 
     taken_back: TakenBack | None = None
@@ -45,6 +49,10 @@ class Others(msgspec.Struct, frozen=True):
     running: str = ""
     booking: Booking | None = None
     in_use_by: str = ""
+    former_names: tuple[str, ...] = ()
+    same_address: str = ""
+    named_by: str = ""
+    carry_our_reclaims: bool = False
 
 
 ALONE: Final = Others()
@@ -62,4 +70,13 @@ def reported_others(stored: StoredStatus) -> Others:
     in_use = message_of(ConditionType.RECONCILING, Reason.WAITING_FOR_SERVER)
     running = message_of(ConditionType.LAUNCHABLE, Reason.SERVER_SHARED)
     stop = TakenBack(taken_back, at_once=at_once, by=text_at(stored.raw, "takenBackBy")) if taken_back else None
-    return Others(stop, in_use, bool(in_use), running, in_use_by=text_at(stored.raw, "serverInUseBy"))
+    in_use_by = text_at(stored.raw, "serverInUseBy")
+    return Others(
+        stop,
+        in_use,
+        bool(in_use),
+        running,
+        in_use_by=in_use_by,
+        former_names=stored.former_names,
+        named_by=stored.kept_for,
+    )

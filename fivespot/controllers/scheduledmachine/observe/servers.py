@@ -16,17 +16,21 @@ from fivespot.lending.control_inputs import (
     ruling_at,
 )
 from fivespot.lending.controls import Want
-from fivespot.lending.servers import Server, read_server, server_at
+from fivespot.lending.former_names import booked_server, booked_servers, is_former_name, standing_reclaims
+from fivespot.lending.servers import Server, acknowledges_shared_address, read_server, server_at
 from fivespot.runtime import Change, ChangeType, Head, Informer, Key, Object
 from fivespot.runtime.errors import ProtocolError
 
-from .booking import earlier, read_booking
+from .booking import earlier, first_of, read_booking
 from .others import ALONE, Others, TakenBack
 from .stored_status import stored_status_of
 
 _INDEX: Final = "server"
 _STOPPED_ON: Final = b'"stoppedOn"'
-"""Searched for in the bytes, so that the status writes of an ordinary flip are not decoded."""
+_FORMER_NAMES: Final = b'"formerNames"'
+"""Both are searched for in the bytes, so that the status writes of an ordinary flip are not decoded."""
+_BOOKED: Final = "booked "
+"""In the index, before the key of a server that a member has left and still has bookings for."""
 _LONGEST_FIELD: Final = 2048
 
 
@@ -86,21 +90,51 @@ class ServerUsers:
         """Follow the Machines, or the objects of one more kind."""
         objects.add_index(_INDEX, _by_mark)
 
-    def others(self, key: Key, named: Server | None, made: Head | None, now: datetime) -> Others:
+    def others(
+        self, key: Key, named: Server | None, made: Head | None, now: datetime, former_names: tuple[str, ...] = ()
+    ) -> Others:
         """Return what the others do with the server of one ScheduledMachine.
 
         :param made: its Machine, or else a leftover. While there is one, its server counts instead of the spec's.
+        :param former_names: those that its status remembers.
         """
         servers = _occupied(made, named) if made is not None else () if named is None else (named,)
         found = ALONE
         for server in servers:
             for other, owner, objects in self._users(key, server):
-                if found.taken_back is None and owner is not None:
-                    found = msgspec.structs.replace(found, taken_back=_taken_back(owner, server, now))
-                if owner is not None and (booking := read_booking(owner.head.annotations, now, on=other.name)):
-                    found = msgspec.structs.replace(found, booking=earlier(found.booking, booking))
+                if owner is not None:
+                    found = _with_reclaims(found, owner, server, now)
+                    if named is not None and named.same_as(server) and is_former_name(owner.head):
+                        former_names += (other.name, *_former_names(owner))
                 found = self._with_use(found, other, server, objects)
-        return found
+            for moved in self._owners(_search(self._scheduled_machines, key, server, _BOOKED)):
+                found = _with_bookings_left(found, moved, server, now)
+        return self._with_former_names(found, key, named, former_names, now) if former_names else found
+
+    def with_dependents(self, found: Others, obj: Object, now: datetime) -> Others:
+        """Add the living ScheduledMachines that only the reclaims or the kill switch of one keep from its server."""
+        servers = self._servers(obj, now)
+        keys = {other for server in servers for other in self._other_names(obj.key, server)} | self._successors(obj.key)
+        living = [other.head for other in self._owners(keys) if not other.head.deleting]
+        # A reclaim that is written in Git comes along with a rename, so the new name does not depend on the old one.
+        annotations = obj.head.annotations
+        ours = {(each.key, annotations[each.key]) for each in standing_reclaims(annotations, now)}
+        dependent = next((head for head in living if not ours or not ours.issubset(head.annotations.items())), None)
+        if dependent is None:
+            return msgspec.structs.replace(found, carry_our_reclaims=bool(living))
+        return msgspec.structs.replace(found, named_by=f"{names.KIND} {dependent.name}")
+
+    def same_address(self, head: Head, named: Server) -> str:
+        """B15.8: return the name of a ScheduledMachine with this address and port and another ``hostID``; else ""."""
+        if not named.host_id or not named.endpoint or acknowledges_shared_address(head.labels):
+            return ""
+        keys = self._scheduled_machines.keys_by_index(_INDEX, f"{head.namespace}/{named.address_key}")
+        for other in self._owners(key for key in keys if key.name != head.name):
+            theirs = server_named(other)
+            conflicts = theirs is not None and theirs.endpoint == named.endpoint and theirs.has_other_id(named)
+            if conflicts and not is_former_name(other.head) and not is_former_name(head):
+                return other.head.name
+        return ""
 
     def claim(self, key: Key, server: Server | None) -> None:
         """Note the server for which a ScheduledMachine is about to create objects; None once it is not.
@@ -128,19 +162,56 @@ class ServerUsers:
         old, key = change.old, change.key
         if change.initial or (change.same_generation and old and old.head.annotations == change.head.annotations):
             return
-        servers = [read(obj) for obj in (old, change.object) if obj is not None for read in (server_named, _stopped_on)]
-        servers += [_mark(head) for _, head in self._objects(key)]
-        self._enqueue_others(key, {server for server in servers if server is not None})
+        versions = [obj for obj in (old, change.object) if obj is not None]
+        servers = {server for obj in versions for server in self._servers(obj)}
+        self._enqueue_others(key, servers)
+        related = self._successors(key) | {Key(key.namespace, name) for name in _former_names(change.object)}
+        for other in self._owners(related):
+            self._enqueue(other.key, 0.0)
+
+    def _servers(self, obj: Object, now: datetime | None = None) -> set[Server]:
+        """Return the servers that the reclaims of a ScheduledMachine cover; without ``now``, or once have covered."""
+        annotations = obj.head.annotations
+        servers = [server_named(obj), _stopped_on(obj), *(_mark(head) for _, head in self._objects(obj.key))]
+        if now is None:
+            servers += booked_servers(annotations).values()
+        else:
+            servers += [booked_server(annotations, each) for each in standing_reclaims(annotations, now)]
+        return {server for server in servers if server is not None}
+
+    def _with_former_names(
+        self, found: Others, key: Key, named: Server | None, candidates: Iterable[str], now: datetime
+    ) -> Others:
+        """B15.7: add the reclaims of the names that this one has replaced. An edited address does not lift them."""
+        for former in self._owners({Key(key.namespace, name) for name in candidates} - {key}):
+            server = server_named(former)
+            if server is None or not is_former_name(former.head) or (named and named.has_other_id(server)):
+                continue
+            if _with_reclaims(ALONE, former, server, now) != ALONE:
+                found = _with_reclaims(found, former, server, now)
+                found = msgspec.structs.replace(found, former_names=(*found.former_names, former.head.name))
+        return found
+
+    def _successors(self, key: Key) -> set[Key]:
+        """Return the ScheduledMachines whose status has this one among their former names."""
+        return set(self._scheduled_machines.keys_by_index(_INDEX, _successor_value(*key)))
+
+    def _owners(self, keys: Iterable[Key]) -> Iterator[Object]:
+        """Yield the ScheduledMachines of these keys that exist, in the order of their names."""
+        return (obj for obj in map(self._scheduled_machines.get, sorted(keys)) if obj is not None)
+
+    def _other_names(self, key: Key, server: Server) -> set[Key]:
+        return self._naming(key, server) | self._marked(key, server)
 
     def _enqueue_others(self, key: Key, servers: Iterable[Server]) -> None:
         for server in servers:
-            for other in {*self._naming(key, server), *self._marked(key, server)}:
+            for other in self._other_names(key, server):
                 if self._scheduled_machines.get(other) is not None:
                     self._enqueue(other, 0.0)
 
     def _users(self, key: Key, server: Server) -> Iterator[tuple[Key, Object | None, list[tuple[bool, Head]]]]:
         """Yield each other name of a server, its ScheduledMachine, and those of its objects that are on the server."""
-        for other in sorted({*self._naming(key, server), *self._marked(key, server)}):
+        for other in sorted(self._other_names(key, server)):
             owner, objects = self._scheduled_machines.get(other), self._objects(other)
             named = server_named(owner) if objects and owner is not None else None
             on_it = [found for found in objects if any(map(server.same_as, _occupied(found[1], named)))]
@@ -182,6 +253,26 @@ class ServerUsers:
             yield False, informer
 
 
+def _with_reclaims(found: Others, obj: Object, server: Server, now: datetime) -> Others:
+    """Add the block and the first booking of another name of a server."""
+    return msgspec.structs.replace(
+        found,
+        taken_back=found.taken_back or _taken_back(obj, server, now),
+        booking=earlier(found.booking, read_booking(obj.head.annotations, now, on=obj.head.name)),
+    )
+
+
+def _with_bookings_left(found: Others, moved: Object, server: Server, now: datetime) -> Others:
+    """D9.2: add the bookings that were made on a member while it still had this server."""
+    annotations = moved.head.annotations
+    bookings = [
+        each
+        for each in standing_reclaims(annotations, now)
+        if (made_for := booked_server(annotations, each)) is not None and made_for.same_as(server)
+    ]
+    return msgspec.structs.replace(found, booking=earlier(found.booking, first_of(bookings, now, moved.head.name)))
+
+
 def _taken_back(obj: Object, server: Server, now: datetime) -> TakenBack | None:
     """Return the block that a ScheduledMachine puts on the other names of its server, if any."""
     own = read_own_controls(_spec(obj), obj.head.annotations)
@@ -215,21 +306,40 @@ def _mark(head: Head) -> Server | None:
     return None if text is None else read_server(text)
 
 
-def _search(informer: Informer, key: Key, server: Server) -> set[Key]:
-    values = (f"{key.namespace}/{value}" for value in server.searches)
+def _search(informer: Informer, key: Key, server: Server, prefix: str = "") -> set[Key]:
+    values = (f"{key.namespace}/{prefix}{value}" for value in server.searches)
     return {other for value in values for other in informer.keys_by_index(_INDEX, value) if other != key}
 
 
-def _values(head: Head, server: Server | None) -> tuple[str, ...]:
-    return () if server is None else tuple(f"{head.namespace}/{value}" for value in server.keys)
+def _values(head: Head, server: Server | None, prefix: str = "") -> tuple[str, ...]:
+    return () if server is None else tuple(f"{head.namespace}/{prefix}{value}" for value in server.keys)
 
 
 def _by_spec(change: Change) -> Iterable[str] | None:
     obj, old = change.object, change.old
-    if _STOPPED_ON in obj.raw:
-        return {*_values(obj.head, server_named(obj)), *_values(obj.head, _stopped_on(obj))}
-    unchanged = change.same_generation and old is not None and _STOPPED_ON not in old.raw
-    return None if unchanged else _values(obj.head, server_named(obj))
+    head = obj.head
+    if _has_a_past(obj):
+        return {
+            *_values(head, server_named(obj)),
+            *_values(head, _stopped_on(obj)),
+            *(value for left in booked_servers(head.annotations).values() for value in _values(head, left, _BOOKED)),
+            *(_successor_value(head.namespace, name) for name in _former_names(obj)),
+        }
+    unchanged = change.same_generation and old is not None and not _has_a_past(old)
+    return None if unchanged else _values(head, server_named(obj))
+
+
+def _has_a_past(obj: Object) -> bool:
+    """Whether the index may list a ScheduledMachine under more than the server in its spec."""
+    return _STOPPED_ON in obj.raw or _FORMER_NAMES in obj.raw or names.ANNOTATION_BOOKED_SERVERS in obj.head.annotations
+
+
+def _successor_value(namespace: str, former_name: str) -> str:
+    return f"{namespace}/after {former_name}"
+
+
+def _former_names(obj: Object) -> tuple[str, ...]:
+    return stored_status_of(obj).former_names if _FORMER_NAMES in obj.raw else ()
 
 
 def _stopped_on(obj: Object) -> Server | None:

@@ -314,8 +314,15 @@ class Snapshot(msgspec.Struct, frozen=True, dict=True):
     def restored_machine(self) -> MachineView | None:
         """Return the Machine that has our name, if it is to be adopted; never in a deletion, which may orphan it."""
         found = self.world.machine
-        restored = found is not None and machine_is_restored(found, self.head.uid, self.spec.cluster)
-        return found if restored and not self.head.deleting else None
+        if found is None or found.head.controller is not None or self.head.deleting:
+            return None
+        restored = machine_is_restored(found, self.head.uid, self.spec.cluster, is_copy=self.stored.is_copy(found.head))
+        return found if restored else None
+
+    @property
+    def machine_is_copy(self) -> bool:
+        """B16.4: whether a restore has brought back a Machine that this object had removed."""
+        return self.machine is not None and self.stored.is_copy(self.machine.head)
 
     @property
     def awaited(self) -> Child | None:

@@ -4,9 +4,11 @@ from __future__ import annotations
 
 import asyncio
 from contextlib import suppress
+from datetime import datetime
 from typing import Final
 
 from fivespot.contract import Resolved, Unreadable, Unresolved, due_wait
+from fivespot.contract.reclaim import may_have_reclaims
 from fivespot.lending.cluster_api import CLUSTER_KIND, MACHINE_KIND, Known
 from fivespot.lending.large_objects import abridged
 from fivespot.runtime import Clock, Head, Object
@@ -17,6 +19,7 @@ from ..settings import MachineSettings
 from ..timings import Timings
 from .booking import earlier, read_booking
 from .informers import MachineInformers
+from .others import Others
 from .record import Record
 from .servers import server_named
 from .snapshot import Snapshot, World
@@ -70,10 +73,8 @@ class SnapshotSource:
         running = monotonic - self.leading_since
         cancelled_uid, cancelled_at = record.cancelled or ("", 0.0)
         ending = isinstance(resolution, Resolved) and (not resolution.active or spec.handback is not None)
-        others, annotations = (
-            self._informers.servers.others(obj.key, spec.server, _made(world), now),
-            obj.head.annotations,
-        )
+        others = self._others(obj, spec, stored, world, now)
+        annotations = obj.head.annotations
         return Snapshot(
             now=now,
             monotonic=monotonic,
@@ -104,6 +105,15 @@ class SnapshotSource:
     def refreshed(self, snapshot: Snapshot) -> Snapshot:
         """Return a snapshot with the world as the caches show it now."""
         return replace(snapshot, world=self._world(snapshot.head, snapshot.spec, snapshot.stored))
+
+    def _others(self, obj: Object, spec: SpecView, stored: StoredStatus, world: World, now: datetime) -> Others:
+        servers = self._informers.servers
+        others = servers.others(obj.key, spec.server, _made(world), now, stored.former_names)
+        if spec.kill_switch or may_have_reclaims(obj.head.annotations):
+            others = servers.with_dependents(others, obj, now)
+        if spec.server is not None and (other_name := servers.same_address(obj.head, spec.server)):
+            others = replace(others, same_address=other_name)
+        return others
 
     def _world(self, head: Head, spec: SpecView, stored: StoredStatus) -> World:
         world = observe_machine(self._informers, head, spec, stored, self._settings.capi_version)

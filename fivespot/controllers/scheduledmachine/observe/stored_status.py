@@ -21,7 +21,7 @@ from fivespot.lending.controls import Cause
 from fivespot.lending.deadline import Remembered
 from fivespot.lending.large_objects import with_status_only
 from fivespot.lending.status import RefusedRequest, read_instant, read_refusal
-from fivespot.runtime import Condition, GroupKind, Object, find_condition
+from fivespot.runtime import Condition, GroupKind, Head, Object, find_condition
 from fivespot.runtime.objects import group_of
 
 
@@ -119,6 +119,25 @@ class StoredStatus(msgspec.Struct, frozen=True):
     @property
     def booked_from(self) -> datetime | None:
         return read_instant(self.raw["bookedFrom"]) if "bookedFrom" in self.raw else None
+
+    @property
+    def former_names(self) -> tuple[str, ...]:
+        listed = self.raw.get("formerNames")
+        return tuple(map(_text, listed)) if isinstance(listed, list) else ()
+
+    @property
+    def kept_for(self) -> str:
+        return _text(self.raw.get("keptFor"))
+
+    def is_copy(self, machine: Head) -> bool:
+        """B16.4: whether a Machine is newer than the last one that was made, or was found to be so before."""
+        if machine.uid == self.raw.get("restoredMachineUID"):
+            return True
+        if machine.controller is not None:
+            return False
+        last_made = read_instant(self.raw.get("lastScheduledTime"))
+        created = read_instant(machine.creation_timestamp)
+        return last_made is not None and created is not None and last_made < created
 
     @property
     def schedule_resolved(self) -> bool:

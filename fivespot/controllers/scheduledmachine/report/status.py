@@ -24,6 +24,7 @@ from ..decide.down import in_words, reference_changed
 from ..decide.late import Timeliness, timeliness
 from ..decide.launchable import launchable, shown_check
 from ..decide.plan import Plan
+from ..decide.protection import kept_for
 from ..observe.snapshot import Child, Snapshot
 from .calendar_end import calendar_warning
 from .history import with_history
@@ -97,6 +98,10 @@ def _control_fields(snapshot: Snapshot, plan: Plan) -> dict[str, Any]:
         fields |= snapshot.booking.to_status()
     if plan.want is Want.TAKEN_BACK and snapshot.others.taken_back is not None:
         fields["takenBackBy"] = snapshot.others.taken_back.by or None
+    if snapshot.others.former_names:
+        fields["formerNames"] = list(snapshot.others.former_names)
+    if snapshot.head.deleting and (plan.nothing_left or snapshot.stored.kept_for):
+        fields["keptFor"] = kept_for(snapshot) or None
     if snapshot.others.in_use_by and plan.nothing_left:
         fields["serverInUseBy"] = snapshot.others.in_use_by
     if snapshot.world.cluster.deleting and plan.want is not Want.CLUSTER_DELETING:
@@ -127,6 +132,8 @@ def _machine_fields(snapshot: Snapshot, plan: Plan, unreadable: str) -> dict[str
     }
     if machine.head.creation_timestamp:
         fields["lastScheduledTime"] = machine.head.creation_timestamp
+    if snapshot.machine_is_copy:
+        fields["restoredMachineUID"] = machine.head.uid
     fields["providerID"] = machine.provider_id or None
     if machine.node:
         fields["nodeRef"] = {"apiVersion": "v1", "kind": "Node", "name": machine.node}

@@ -834,6 +834,19 @@ spec:
               takenBackBy:
                 description: Name of the other ScheduledMachine whose reclaim or kill switch keeps this one down.
                 type: string
+              formerNames:
+                description: Deleted or unlisted ScheduledMachines of its server whose reclaims it obeys, even if
+                  its address is edited.
+                type: array
+                items:
+                  type: string
+              keptFor:
+                description: Kind and name of the object that would lend the server, while this deleted one stays
+                  for its reclaims.
+                type: string
+              restoredMachineUID:
+                description: Uid of the Machine, if that is a backup's copy of one that this object has had before.
+                type: string
               serverInUseBy:
                 description: Name of the other machine that is on the server while this one is down. The server
                   is not back until it goes.

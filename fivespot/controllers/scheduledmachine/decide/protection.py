@@ -1,0 +1,86 @@
+"""Keeps a deleted ScheduledMachine for its reclaims, and warns where a server is less protected than it looks. Pure."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from typing import Final
+
+from fivespot.api import Phase, Reason, names
+from fivespot.contract.reclaim import Reclaim
+from fivespot.lending.bookings import MAX_RECLAIMS
+from fivespot.lending.cluster_api import Known
+from fivespot.lending.controls import CAUSES, Want
+from fivespot.lending.former_names import may_be_listed, standing_reclaims
+from fivespot.lending.servers import shared_address_warning
+from fivespot.runtime.objects import replace
+from fivespot.runtime.telemetry import EventNote
+
+from ..observe.snapshot import Snapshot
+from .plan import CreateChildren, DropFinalizer, Plan
+
+ONLY_ITSELF: Final = "this was set before release 0.4.0, so it keeps no other name of the server down"
+
+
+def kept_for(snapshot: Snapshot) -> str:
+    """B15.6: return the living object that would lend the server of a deleted one against its reclaims; else "".
+
+    The deletion of a namespace deletes every ScheduledMachine and the Cluster, so it never waits for this.
+    """
+    if not snapshot.head.deleting or not standing_reclaims(snapshot.head.annotations, snapshot.now):
+        return ""
+    if snapshot.others.named_by and _reclaims_of_all_names(snapshot):
+        return snapshot.others.named_by
+    # A set would create its member again, without the reclaims. Sets are not watched here, so their controller
+    # answers in the member's record. It may not be running, which must not hold up the deletion of a namespace.
+    cluster = snapshot.world.cluster
+    if may_be_listed(snapshot.head) and cluster.exists is not Known.NO and not cluster.deleting:
+        return f"a {names.SET_KIND}"
+    return ""
+
+
+def kept_or_let_go(snapshot: Snapshot, plan: Plan) -> Plan:
+    """Complete the plan of a deleted ScheduledMachine whose machine is gone."""
+    if not (living := kept_for(snapshot)):
+        return replace(plan, steps=(DropFinalizer(),))
+    head = snapshot.head
+    first = standing_reclaims(head.annotations, snapshot.now)[0]
+    end = f"--end={first.name}" if first.name else "--end"
+    message = (
+        f"it stays until its reclaims and bookings end, because {living} would lend the server without them; to end "
+        f"the first now: fivespot reclaim {head.namespace}/{head.name} {end} --force; it is {first}"
+    )
+    # A name that moved away gives this one up by a write of its status, which wakes nobody.
+    return replace(plan, phase=Phase.INACTIVE, reason=Reason.KEPT_FOR_RECLAIM, message=message, recheck=True)
+
+
+def blocks_only_itself(snapshot: Snapshot, want: Want) -> bool:
+    """B15.4: whether the deciding control would block the server, had an earlier release not reported it."""
+    cause = CAUSES[want]
+    return cause.blocks_server and snapshot.spec.server is not None and not snapshot.stored.blocks_server(cause)
+
+
+def protection_warnings(snapshot: Snapshot, plan: Plan) -> Iterator[EventNote]:
+    """Yield the Warnings for reclaims that end with their object, for an old block, and for a shared address."""
+    others = snapshot.others
+    if DropFinalizer in map(type, plan.steps) and not others.carry_our_reclaims:
+        for reclaim in standing_reclaims(snapshot.head.annotations, snapshot.now)[: MAX_RECLAIMS + 2]:
+            message = f"the deletion of this object ends a reclaim, so tell its author or make it again: {reclaim}"
+            yield EventNote(reason=Reason.RECLAIM_UNMET, message=message, warning=True, once=reclaim.key)
+    if others.named_by and blocks_only_itself(snapshot, plan.want):
+        control = CAUSES[plan.want].plain_name
+        message = f"{others.named_by} may lend the server despite {control}: {ONLY_ITSELF}; set it on that object too"
+        yield EventNote(reason=Reason.SERVER_NOT_BLOCKED, message=message, warning=True, once=others.named_by)
+    if others.same_address:
+        # Events expire, so the Warning of the edit is repeated whenever the server is lent.
+        edited = snapshot.stored.raw.get("observedGeneration") != snapshot.head.generation
+        if edited or CreateChildren in map(type, plan.steps):
+            message = shared_address_warning(others.same_address)
+            yield EventNote(reason=Reason.ADDRESS_SHARED, message=message, warning=True)
+
+
+def _reclaims_of_all_names(snapshot: Snapshot) -> list[Reclaim]:
+    """Return the object's reclaims and bookings that the other names of its server obey."""
+    reclaims = standing_reclaims(snapshot.head.annotations, snapshot.now)
+    if blocks_only_itself(snapshot, snapshot.ruling().want):
+        return [each for each in reclaims if each.start is not None]
+    return reclaims

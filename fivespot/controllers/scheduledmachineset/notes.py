@@ -1,0 +1,58 @@
+"""Finds the hosts that a booking keeps idle, that wait for a restore, or that may be one server. Pure."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Iterator
+
+from fivespot.api import Reason, names
+from fivespot.lending.servers import acknowledges_shared_address, shared_address_warning
+
+from .decide import Snapshot, is_pinned
+from .member import Member, Note
+
+
+def waiting_for_booking(snapshot: Snapshot) -> list[tuple[str, Note]]:
+    """D9.3: return the hosts that cannot be lent before a booking, because the object that carries it cannot follow."""
+    found = []
+    for member in (*snapshot.members.values(), *snapshot.awaited.values()):
+        if member.name in snapshot.hosts and member.only_booked(snapshot.now) and (cause := _cause(snapshot, member)):
+            message = (
+                f"it is not lent until its last booking has ended, because {cause}. Give the host a new name in the "
+                "list: it is then lent at once, and the bookings stay with the server that they were made for"
+            )
+            found.append((member.name, Note(Reason.WAITING_FOR_BOOKING, message)))
+    return found
+
+
+def _cause(snapshot: Snapshot, member: Member) -> str:
+    if member.obj.head.deleting:
+        return f"its deleted {names.KIND} stays for the bookings"
+    if not snapshot.lists(member):
+        return f"its {names.KIND} has the bookings and cannot leave Cluster {member.cluster}"
+    if member.name in snapshot.members and is_pinned(snapshot, member):
+        return "its entry names another server with other owners"
+    return ""
+
+
+def waiting_for_restore(snapshot: Snapshot) -> list[tuple[str, Note]]:
+    """D14: return the hosts of a restored set whose members have not arrived."""
+    if snapshot.restore_ends is None:
+        return []
+    note = Note(
+        Reason.WAITING_FOR_RESTORE, "the set was restored or moved a moment ago, and the member may still arrive"
+    )
+    return [(name, note) for name in snapshot.hosts if name not in snapshot.members and name not in snapshot.awaited]
+
+
+def sharing_an_address(snapshot: Snapshot) -> Iterator[tuple[str, Note]]:
+    """B15.8: yield the hosts that have the address and port of one with another ``hostID``."""
+    servers = [(each, each.server) for each in snapshot.members.values() if each.server and snapshot.lists(each)]
+    identified = [(member, server) for member, server in servers if server.host_id and server.endpoint]
+    name_by_id_at = defaultdict[str, dict[str, str]](dict)
+    for member, server in identified:
+        name_by_id_at[server.endpoint].setdefault(server.host_id, member.name)
+    for member, server in identified:
+        others = (name for host_id, name in name_by_id_at[server.endpoint].items() if host_id != server.host_id)
+        if (other := next(others, "")) and not acknowledges_shared_address(member.obj.head.labels):
+            yield member.name, Note(Reason.ADDRESS_SHARED, shared_address_warning(other))

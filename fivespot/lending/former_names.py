@@ -1,0 +1,72 @@
+"""What keeps a reclaim with its server when the object that carries it is deleted, unlisted or moved. Pure.
+
+No controller writes a reclaim, so none is ever copied. Its object stays instead, as a *former name* of the server.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from datetime import datetime
+
+import msgspec
+
+from fivespot.api import names
+from fivespot.contract.reclaim import Reclaim, may_have_reclaims, with_emergency
+from fivespot.runtime.objects import UNDECODABLE, Head, rfc3339
+
+from .servers import Server
+
+
+class _SetRecord(msgspec.Struct):
+    removed: str = ""
+    dismissed: bool = False
+
+
+def standing_reclaims(annotations: Mapping[str, str], now: datetime) -> list[Reclaim]:
+    """Return the reclaims of every kind that are in force or still to come."""
+    if not may_have_reclaims(annotations):
+        return []
+    return [each for each in with_emergency(annotations) if not each.expired(now)]
+
+
+def is_former_name(head: Head) -> bool:
+    """Whether a ScheduledMachine is on its way out: it was deleted, or its set has removed it."""
+    record = _set_record(head)
+    return head.deleting or (record is not None and bool(record.removed))
+
+
+def may_be_listed(head: Head) -> bool:
+    """Whether a deleted object is a member, and the set controller has not found that no set lists its server."""
+    record = _set_record(head)
+    return names.LABEL_SET in head.labels and record is not None and not record.dismissed
+
+
+def booked_servers(annotations: Mapping[str, str]) -> dict[str, Server]:
+    """Return the servers that a member had before its set moved it, by the start of the booking that each is for."""
+    if (text := annotations.get(names.ANNOTATION_BOOKED_SERVERS)) is None:
+        return {}
+    try:
+        return msgspec.json.decode(text, type=dict[str, Server])
+    except UNDECODABLE:
+        return {}
+
+
+def booked_server(annotations: Mapping[str, str], booking: Reclaim) -> Server | None:
+    """Return the server that a booking was made for, if its member has moved since."""
+    return None if booking.start is None else booked_servers(annotations).get(rfc3339(booking.start))
+
+
+def booked_servers_after_move(annotations: Mapping[str, str], left: Server, now: datetime) -> str:
+    """Return the value of that annotation for a member that leaves a server."""
+    earlier = booked_servers(annotations)
+    starts = [rfc3339(each.start) for each in standing_reclaims(annotations, now) if each.start is not None]
+    return msgspec.json.encode({start: earlier.get(start, left) for start in starts}).decode()
+
+
+def _set_record(head: Head) -> _SetRecord | None:
+    if (text := head.annotations.get(names.ANNOTATION_SET_APPLIED)) is None:
+        return None
+    try:
+        return msgspec.json.decode(text, type=_SetRecord)
+    except UNDECODABLE:
+        return None
