@@ -213,6 +213,7 @@ class Reason(StrEnum):
     SERVER_SHARED = "ServerShared"
     SERVER_NOT_BLOCKED = "ServerNotBlocked"
     ADDRESS_SHARED = "AddressShared"
+    MACHINE_LEFT_BEHIND = "MachineLeftBehind"
     KEPT_FOR_RECLAIM = "KeptForReclaim"
     WAITING_FOR_BOOKING = "WaitingForBooking"
     WINDOW_SKIPPED = "WindowSkipped"

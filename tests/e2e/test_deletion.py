@@ -4,9 +4,11 @@ from __future__ import annotations
 
 import pytest
 
+from fivespot.contract.reclaim import ANNOTATION_RECLAIM
 from support.drains import add_budget, add_pod, pod_phase
 from support.environment import Environment
 from support.machines import MACHINE
+from support.moves import as_restored
 from support.rig import Rig
 
 pytestmark = pytest.mark.together
@@ -134,3 +136,35 @@ def test_a_machine_is_created_when_its_missing_cluster_is_created(environment: E
     assert rig.present() == []
     environment.create_cluster(rig.namespace)
     rig.wait_ready()
+
+
+@pytest.mark.contract("B15.6", "B3.6")
+def test_a_deleted_name_keeps_its_server_reclaimed_and_does_not_hold_up_its_namespace(environment: Environment) -> None:
+    old = Rig.on(environment, environment.namespace("renamed"), "old")
+    old.create(active=False, hostID="SN-12")
+    old.annotate({ANNOTATION_RECLAIM: "{}"})
+    old.wait_condition("Scheduled", "False", "Reclaimed")
+    new = old.named("new")
+    new.create(hostID="SN-12")
+    old.delete(propagation="Foreground")
+    old.wait_phase("Inactive", "KeptForReclaim")
+    new.until(lambda: new.status.get("formerNames") == ["old"], what="the new name obeys the old one")
+    assert (new.state("Scheduled"), new.present()) == (("False", "ServerTakenBack"), [])
+    environment.delete_namespace(old.namespace)
+    old.until(lambda: old.api.find("v1", "Namespace", old.namespace) is None, TICKS, what="the namespace is gone")
+
+
+@pytest.mark.contract("B16.4")
+def test_a_machine_that_a_restore_brings_back_after_its_close_is_removed(environment: Environment) -> None:
+    rig = Rig.on(environment, environment.namespace("by-day"))
+    first = rig.bring_up(handback={"deadline": "10m"})
+    backup = [as_restored(rig.child(kind)) for kind in (rig.bootstraps, rig.machines, rig.infrastructure)]
+    rig.active(False)
+    rig.wait_phase("Inactive")
+    for body in backup:
+        rig.api.create(body)
+    rig.wait_gone(TICKS)
+    rig.wait_phase("Inactive")
+    assert rig.events("HandbackOverdue") == []
+    rig.active(True)
+    rig.wait_ready(after=first)

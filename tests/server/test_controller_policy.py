@@ -296,12 +296,12 @@ def test_a_restored_machine_is_adopted_and_no_other(thief, admin, namespace):
         "ours": {"label": "ours", "uid": "before", "owner": other},
         "unlabelled": {"uid": "before", "owner": other},
         "unrecorded": {"label": "unrecorded", "owner": other},
-        "let-go": {"label": "let-go", "uid": uid, "owner": other},
+        "copy": {"label": "copy", "uid": uid, "owner": other},
         "controlled": {"label": "controlled", "uid": "before", "owner": other | {"controller": True}},
     }.items():
         admin.create(child(CAPI_MACHINE, name, namespace, **marks))
     assert adopt("unlabelled")
-    assert adopt("let-go")
+    assert adopt("copy") == ""
     assert adopt("controlled")
     assert adopt("unrecorded")
     assert adopt(annotations={UID: uid})

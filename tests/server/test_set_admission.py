@@ -12,6 +12,7 @@ from fivespot.contract.reclaim import ANNOTATION_EMERGENCY, ANNOTATION_RECLAIM
 from harness import FLEET_ACCOUNT, MANIFESTS, SYSTEM_NAMESPACE, ManagerProcess, install
 from support import eventually, make_namespace
 from support.machines import MACHINE, bootstrap, infrastructure, machine
+from support.rig.handle import Handle
 from support.spec_edits import HOST_EDITS, MACHINE_EDITS, SET_EDITS
 
 pytestmark = [pytest.mark.server, pytest.mark.contract("D8")]
@@ -216,3 +217,34 @@ def test_the_shipped_rights_suffice_from_adoption_to_a_foreground_deletion(plane
         eventually(lambda: not members() and not api.find(*SET, "lab", namespace), what="all is gone")
     fleet = f"system:serviceaccount:{SYSTEM_NAMESPACE}:{FLEET_ACCOUNT}"
     assert select(plane.audit(), user=fleet, code=403, namespace=namespace) == []
+
+
+def test_the_schedule_of_a_host_has_to_be_of_the_providers_group_as_that_of_the_template(author, namespace):
+    user = author()
+    body = a_set(namespace)
+    own = HOST_EDITS["schedule"]
+    body["spec"]["hosts"][0]["schedule"] = own | {"apiVersion": "example.com/v1"}
+    assert "spec.hosts[0].schedule.apiVersion" in refusal(user.create, body)
+    body["spec"]["hosts"] = [{"name": f"host-{number}", "schedule": own} for number in range(2000)]
+    assert refusal(user.create, body) == ""
+
+
+@pytest.mark.contract("D9.2", "B15.6")
+def test_the_shipped_rights_suffice_to_move_a_booked_member_and_to_let_a_deleted_one_go(plane, namespace):
+    member = Handle(plane.api, namespace, "a", kind=MACHINE)
+    flags = ("--controllers=scheduledmachineset", "--require-admission-policy", f"--namespaces={namespace}")
+    with ManagerProcess(plane, *flags, account=FLEET_ACCOUNT):
+        spec = a_set(namespace)["spec"]
+        member.of(SET, "lab").add(spec | {"hosts": [{"name": "a", "hostID": "SN-1"}]})
+        member.until(member.find, what="it is created")
+        booking = {f"{ANNOTATION_RECLAIM}.trip": 'user7|{"from":"2099-01-01T00:00:00Z"}'}
+        member.patch(metadata={"annotations": booking, "finalizers": [names.FINALIZER]})
+        member.of(SET, "lab").edit(hosts=[])
+        member.until(lambda: not member.get()["spec"]["enabled"], what="it is removed")
+        member.patch(status={"phase": "Disabled", "observedGeneration": member.get()["metadata"]["generation"]})
+        member.of(SET, "next").add(spec | {"hosts": [{"name": "a", "hostID": "SN-2"}]})
+        member.until(lambda: member.get()["spec"]["hostID"] == "SN-2", what="the next set has it")
+        assert "SN-1" in member.get()["metadata"]["annotations"][names.ANNOTATION_BOOKED_SERVERS]
+        member.delete()
+        member.of(SET, "next").edit(hosts=[])
+        member.until(lambda: "dismissed" in member.get()["metadata"]["annotations"][names.ANNOTATION_SET_APPLIED])

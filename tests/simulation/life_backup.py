@@ -50,18 +50,23 @@ class Backup:
     def leave_out(self, body):
         self._objects = [obj for obj in self._objects if _identity(obj) != _identity(body)]
 
+    def keep_machines_of(self, members):
+        """Leave out all but the three objects of these members, and return the names of those that had them."""
+        kinds = {each.kind for each in _CHILDREN}
+        self._objects = [obj for obj in self._objects if obj["kind"] in kinds and obj["metadata"]["name"] in members]
+        return sorted({obj["metadata"]["name"] for obj in self._objects})
+
     async def bring(self, random, *, linked):
         """Create the copies in a random order, with pauses.
 
         :param linked: as clusterctl, which brings owners first, links their dependents, and overwrites what it finds.
-            Otherwise as Velero, which drops owner references and leaves what it finds; it brings members before sets.
+            Otherwise as Velero, which drops owner references and leaves what it finds.
         """
         waiting, uids = random.sample(self._objects, len(self._objects)), {}
 
         def awaits(obj, other):
-            if linked:
-                return other["metadata"]["uid"] in (each["uid"] for each in obj["metadata"].get("ownerReferences", ()))
-            return (obj["kind"], other["kind"]) == (SETS.kind, SCHEDULED_MACHINES.kind)
+            owners = obj["metadata"].get("ownerReferences", ()) if linked else ()
+            return other["metadata"]["uid"] in (each["uid"] for each in owners)
 
         while waiting:
             obj = next(obj for obj in waiting if not any(awaits(obj, other) for other in waiting))

@@ -35,7 +35,7 @@ from .fleet import SCHEDULED_MACHINES
 from .life_backup import Backup
 from .life_notes import Notes, Stop
 from .life_objects import KINDS, PLAYED, START, host, instant, manifest, schedules, set_of
-from .life_plan import END, draw_bookings, draw_life
+from .life_plan import END, draw_bookings, draw_deletions, draw_life
 from .life_rules import judge
 from .managers import Managers
 
@@ -59,12 +59,14 @@ class LifeDay:
     :ivar violations: each begins with the guarantee and the rule.
     """
 
-    def __init__(self, seed, *, bookings=True):
+    def __init__(self, seed, *, bookings=True, deletions=True):
         self.seed, self._random = seed, Random(seed)
         self.plan = draw_life(self._random)
         # Owners have their own source of chance, so that a day can be played without their bookings.
         self._owners = Random(f"bookings {seed}")
         self.plan.incidents.extend(draw_bookings(self._owners, self.plan) if bookings else ())
+        self.plan.incidents.extend(draw_deletions(Random(f"deletions {seed}"), self.plan) if deletions else ())
+        self._night_backup = None
         self.log = [str(self.plan), *map(str, self.plan.sides)]
         self.counts, self.violations, self.notes = Counter(), [], Notes(self.log)
         self._cluster = EmbeddedCluster(seed=seed, start=START, stride=36_000)
@@ -100,6 +102,8 @@ class LifeDay:
                 await system.sleep_until(at)
                 await step()
             await system.sleep_until(max(END, self._now) + _AFTERMATH)
+            if self._night_backup is not None:
+                await self._restore_by_day(self._night_backup)
             await self._attend(False)
 
     async def _begin(self):
@@ -242,17 +246,36 @@ class LifeDay:
         await self._write_lists()
 
     async def swap_addresses(self, _):
-        """Exchange the servers of two names. Neither is ever stopped, since a stop could mean either server."""
+        """Exchange the servers of two names. No present name is ever stopped, since a stop could mean either server."""
         listed = [(hosts, name) for hosts in self._hosts.values() for name in hosts]
+        if len(listed) < 2:
+            return
         pair = self._random.sample(listed, 2)
         servers = [hosts[name][0] for hosts, name in pair]
         stopped = {stop.name for stop in self.notes.stops if stop.end > self._now}
-        if all(each.address and not each.host_id for each in servers) and stopped.isdisjoint(n for _, n in pair):
+        if all(each.address and not each.host_id for each in servers) and not stopped:
+            self._in_force.update(("swapped", name) for name in self.notes.present())
             self._note("swap addresses", " ".join(name for _, name in pair))
             for (hosts, name), server in zip(pair, reversed(servers), strict=True):
                 hosts[name] = server, host(name, server, self._random)
                 self._in_force.add(("swapped", name))
             await self._write_lists()
+
+    async def unlist(self, lasts):
+        """Take a host off its list, often delete its member too, and list its server again later."""
+        side, name, _ = self._any_host()
+
+        async def list_again():
+            self._note("list again", f"{name} as {self._list(side, server)}")
+            await self._write_lists()
+
+        if sum(map(len, self._hosts.values())) > 1:
+            self._note("unlist", name)
+            server, _ = self._hosts[side].pop(name)
+            await self._write_lists()
+            self._at(self._now + lasts, list_again)
+            if self._random.random() < 0.6:
+                self._at(self._now + self._random.choice((0, 15)), self._delete_member, name)
 
     async def replace_set(self, _):
         side = self._any_host()[0]
@@ -346,9 +369,18 @@ class LifeDay:
             await self._for(lasts, ("disable", name), switch)
 
     async def delete(self, _):
-        """Delete a member, which ends its stops as well."""
-        name = self._any_member()
-        if name and not any(stop.name == name and stop.end > self._now for stop in self.notes.stops):
+        await self._delete_member(self._any_member())
+
+    async def prune(self, _):
+        """Delete a member that is stopped or booked."""
+        if stopped := sorted({stop.name for stop in self.notes.stops if stop.end > self._now}):
+            await self._delete_member(self._random.choice(stopped))
+
+    async def _delete_member(self, name):
+        # B16.1: a deletion before the adoption of a restored Machine looks like one that is meant to orphan it.
+        machines = await self._cluster.client.list(MACHINES, "default")
+        unadopted = any(each.head.name == name and each.head.controller is None for each in machines)
+        if name in self.notes.present() and not unadopted:
             self._note("delete", name)
             self.notes.deleted_by_hand.add(self.notes.present()[name].uid)
             await self._delete(SCHEDULED_MACHINES, name)
@@ -414,6 +446,18 @@ class LifeDay:
 
     async def move(self, lasts):
         await self._carry(lasts, linked=True)
+
+    async def back_up(self, _):
+        backup = Backup(self._cluster, self.notes)
+        self._night_backup = backup if backup.at_rest() else None
+
+    async def _restore_by_day(self, backup):
+        """Bring the machines of the night back into the living namespace, after the last close."""
+        for name in backup.keep_machines_of(self.notes.present()):
+            self._note("restore by day", name)
+            self.notes.copies.append((self._now, name))
+        await backup.bring(self._random, linked=False)
+        await asyncio.sleep(_AFTERMATH)
 
     async def _carry(self, lasts, *, linked):
         """Replace every object by a copy, as a move to another management cluster does, or a restore into one."""

@@ -30,6 +30,7 @@ class Seen:
 
     :ivar side: whose terms it has.
     :ivar misspelt: its reference names no schedule.
+    :ivar kept: it says that its deletion waits for a reclaim.
     :ivar late: the status and the reason of condition Late.
     :ivar totals: of its history: seconds ready, activations, late starts, hand-backs and late hand-backs.
     """
@@ -43,6 +44,7 @@ class Seen:
     enabled: bool
     deleting: bool
     held: bool
+    kept: bool
     phase: str
     reasons: frozenset[str]
     message: str
@@ -88,6 +90,10 @@ class Stop:
     end: float = inf
     booked: float | None = None
 
+    @property
+    def made(self):
+        return self.begin if self.booked is None else self.booked
+
 
 @dataclass
 class Notes:
@@ -102,6 +108,10 @@ class Notes:
     :ivar former: by set, the totals that it keeps of its former hosts.
     :ivar departed: the last state of each ScheduledMachine that went since the last restore or move.
     :ivar deleted_by_hand: the uids of those that a user deleted.
+    :ivar lists: by set, the name and server of each host; none once the set is being deleted.
+    :ivar vanished: the time, name and uid of each ScheduledMachine whose deletion was completed.
+    :ivar warned: the uids of those with a Warning that a reclaim was not met.
+    :ivar copies: the time and name of each Machine that was restored after its lending had ended.
     :ivar carrying: a restore or a move is removing or bringing an object, which changes nothing on a server.
     """
 
@@ -118,6 +128,10 @@ class Notes:
     former: dict[str, tuple[int, ...]] = field(default_factory=dict)
     departed: list[Seen] = field(default_factory=list)
     deleted_by_hand: set[str] = field(default_factory=set)
+    lists: dict[str, History[tuple]] = field(default_factory=lambda: defaultdict(History))
+    vanished: list[tuple[float, str, str]] = field(default_factory=list)
+    warned: set[str] = field(default_factory=set)
+    copies: list[tuple[float, str]] = field(default_factory=list)
     carrying: bool = False
     _objects: dict[str, set[str]] = field(default_factory=lambda: defaultdict(set))
 
@@ -140,7 +154,14 @@ class Notes:
             self._scheduled_machine(at, event.new.name, None if event.deleted else _read(event.new.decode()))
             if event.deleted:
                 self.departed = [] if self.carrying else [*self.departed, _read(event.new.decode())]
+            if event.deleted and not self.carrying:
+                self.vanished.append((at, event.new.name, event.new.uid))
+        elif plural == "events":
+            body = event.new.decode()
+            if (body.get("type"), body.get("reason")) == ("Warning", "ReclaimUnmet"):
+                self.warned.add((body.get("regarding") or body["involvedObject"])["uid"])
         elif plural == "scheduledmachinesets":
+            self.lists[event.new.name].record(at, () if event.deleted else _hosts(event.new.decode()))
             former = (event.new.decode().get("status") or {}).get("formerHosts") or {}
             self.former[event.new.name] = _totals(former.get("total") or {}, *(former.get("leaving") or {}).values())
             if event.deleted:
@@ -196,11 +217,12 @@ def _read(obj):
         set_name=metadata.get("labels", {}).get("5spot.finos.org/set", ""),
         side=side,
         misspelt=bool(typo),
-        server=Server(infrastructure.get("address", ""), infrastructure.get("port", 22), spec.get("hostID", "")),
+        server=_server(infrastructure, spec),
         hands_back=spec["handback"].get("onScheduleFailure") == "HandBack",
         enabled=spec.get("enabled", True),
         deleting="deletionTimestamp" in metadata,
         held="cluster.x-k8s.io/paused" in metadata.get("annotations", {}),
+        kept="keptFor" in status,
         phase=status.get("phase", ""),
         reasons=frozenset(reason for _, reason in conditions.values()),
         message=status.get("message", ""),
@@ -210,6 +232,15 @@ def _read(obj):
         deadline=_seconds(status.get("handbackDeadline")),
         totals=_totals(status.get("history") or {}),
     )
+
+
+def _server(infrastructure, spec):
+    return Server(infrastructure.get("address", ""), infrastructure.get("port", 22), spec.get("hostID", ""))
+
+
+def _hosts(obj):
+    hosts = () if "deletionTimestamp" in obj["metadata"] else obj["spec"]["hosts"]
+    return tuple((host["name"], _server(host.get("infrastructure", {}), host)) for host in hosts)
 
 
 def _totals(*records):

@@ -124,6 +124,19 @@ def draw_bookings(random: Random, plan: LifePlan) -> list[Incident]:
     ]
 
 
+def draw_deletions(random: Random, plan: LifePlan) -> list[Incident]:
+    """Return deletions and restores that follow a stop or a booking in any order, and perhaps a backup at night."""
+    stops = [each.at for each in plan.incidents if each.what in ("reclaim", "emergency", "kill", "book")]
+    found = [
+        Incident(at + random.randint(1, 150), what, random.choice((40, 150, 300)))
+        for at in random.sample(stops, min(len(stops), random.choice((0, 1, 1, 2))))
+        for what in random.sample(("prune", "prune", "unlist", "rename", "transfer", "restore"), random.randint(1, 3))
+    ]
+    if random.random() < 0.5:
+        found.append(Incident(_ROUND + 500.5, "back_up", 0))
+    return found
+
+
 def _terms(random, side, shift):
     openings = (number * _ROUND + 120 + shift for number in range(_ROUNDS))
     return Terms(

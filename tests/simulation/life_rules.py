@@ -13,6 +13,7 @@ from operator import or_
 
 from .histories import PROMPT, ROUNDING
 from .life_bookings import Bookings
+from .life_deletions import end_stops_with_objects, lingering, stale_copies
 from .life_notes import one_server
 from .life_plan import END, LOOK, MIN_DRAIN, RESERVE
 from .spans import Spans
@@ -35,7 +36,9 @@ def judge(plan, notes, listed, counts):
 
     :param listed: the side that lists each host at the end.
     """
-    found = [
+    found = end_stops_with_objects(notes, counts)
+    found += [*lingering(notes, counts), *stale_copies(notes)]
+    found += [
         f"server/doubled: {first} and {second} were on one server"
         for first, second in combinations(notes.lendings, 2)
         if one_server(first.server, second.server) and _span(first) & _span(second)

@@ -280,7 +280,9 @@ async def test_a_stop_under_an_idle_name_takes_the_server_back_until_it_ends(man
     assert (await managed.machines(), await managed.reason("new", "Scheduled")) == ([], "ServerTakenBack")
     assert (await managed.status("new"))["takenBackBy"] == "old"
     await managed.annotate("new", names.ANNOTATION_PAUSED, None)
-    if stop != "reclaim":
+    if stop == "emergency":
+        await managed.annotate("old", ANNOTATION_EMERGENCY, None)
+    elif stop == "kill":
         await managed.delete("old")
     await managed.at("01:00:10")
     assert await managed.machines() == ["new"]

@@ -19,7 +19,7 @@ from fivespot.runtime.objects import Selector
 from fivespot.testing.faults import Fail, Latency, Reset, Rule
 from support.sweeps import first
 
-from .fleet import SCHEDULED_MACHINES
+from .fleet import SCHEDULED_MACHINES, SWITCHES, add_switch
 from .lab import GRACE, at, change, hosts, lent, manifest, members, running_lab, set_of, template, trouble, warnings
 
 BLOCKS = {
@@ -358,3 +358,21 @@ async def test_an_edit_of_the_drain_reaches_a_host_that_is_off_the_list_unless_i
     assert await drains_after("20m", "a") == ["20m", "20m", "90m"]
     assert await drains_after("7m", "a") == ["7m", "7m", "90m"]
     assert await drains_after("4h", "ab") == ["4h", "4h", "90m"]
+
+
+@pytest.mark.contract("D1", "D5.2")
+async def test_a_host_follows_its_own_schedule_and_holds_no_turn_while_that_is_closed(rig):
+    await add_switch(rig.system, "own", enabled=False)
+    own = {"name": "a", "priority": 200, "schedule": template()["spec"]["schedule"] | {"name": "own"}}
+    rig.create(hosts=[own, *hosts("bc")], maxStarting=1)
+    await asyncio.sleep(200)
+    assert (rig.probe.created, rig.status["ownSchedules"], rig.state("Ready")[0]) == (["b", "c"], 1, "True")
+    rig.active(False)
+    rig.edit(hosts=[own | {"priority": 1}, *hosts("bc")])
+    await asyncio.sleep(200)
+    rig.of(SWITCHES, "own").edit(enabled=True)
+    await asyncio.sleep(60)
+    assert (list(rig.probe.machines), rig.probe.most_starting, trouble(rig)) == (["a"], 1, {})
+    rig.edit(hosts=hosts("abc"))
+    await asyncio.sleep(200)
+    assert (rig.probe.machines, rig.status.get("ownSchedules")) == ({}, None)

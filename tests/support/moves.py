@@ -40,6 +40,12 @@ def move(source: Environment, target: Environment, namespace: str, folder: Path)
     clusterctl("move", "--namespace", namespace, *ends, folder=folder)
 
 
+def as_restored(obj: dict[str, Any]) -> dict[str, Any]:
+    """Return an object without its uid, status and owner references."""
+    metadata = {key: value for key, value in obj["metadata"].items() if key in _KEPT}
+    return {key: value for key, value in obj.items() if key != "status"} | {"metadata": metadata}
+
+
 def back_up(api: Api, namespace: str) -> list[dict[str, Any]]:
     """Return a namespace, its Secrets and its custom objects as Velero restores them, and in its default order.
 
@@ -54,7 +60,5 @@ def back_up(api: Api, namespace: str) -> list[dict[str, Any]]:
     bodies = [{"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": namespace}}]
     for name in (*_RESTORED_FIRST, *sorted(kinds.keys() - set(_RESTORED_FIRST))):
         for obj in api.list(*kinds[name], namespace):
-            obj.pop("status", None)
-            metadata = {key: value for key, value in obj["metadata"].items() if key in _KEPT}
-            bodies.append(obj | {"apiVersion": kinds[name][0], "kind": kinds[name][1], "metadata": metadata})
+            bodies.append(as_restored(obj) | {"apiVersion": kinds[name][0], "kind": kinds[name][1]})
     return bodies

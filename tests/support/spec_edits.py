@@ -42,6 +42,7 @@ SET_EDITS = {
 }
 
 HOST_EDITS = {
+    "schedule": {"apiVersion": "spotschedules.5spot.finos.org/v1alpha1", "kind": "ManualSchedule", "name": "own"},
     "name": "b",
     "hostID": "serial-7",
     "owners": {"groups": ["lab"]},

@@ -100,12 +100,12 @@ reasons:
   RapidReReclaim: The third emergency reclaim of the machine in ten minutes.
   Deleting: The machine is not wanted, because its ScheduledMachine is being deleted.
   ServerShared: The Machine of another ScheduledMachine runs on the same server.
-  WaitingForRestore: The object was restored or moved a moment ago, and its Machine may still arrive.
+  WaitingForRestore: The object was restored or moved a moment ago, and its Machine, or a set's member, may still arrive.
   WindowSkipped: No machine is created, because the window is shorter than its hand-back.
   Booked: A booking of the server is about to begin, so the machine is handed back, or not created.
   ReclaimMalformed: The value of a named reclaim cannot be read, so it begins now or has no end. A Warning.
   AnnouncementFailed: The labels of `spec.handback.announce` cannot be written, so `minutes-left` may be too high. The write is retried.
-  ReclaimUnmet: A reclaim ended before the machine was gone, so its owner never had the server; or a named one is lost because its object is deleted.
+  ReclaimUnmet: A reclaim ended before the machine was gone, so its owner never had the server; or it is lost because its object is deleted.
   ReclaimEnded: A reclaim has expired or was removed.
   Reclaimed: Somebody has taken the machine back for a time. The message says who, why and until when.
   NoTemplateHash: The Machine was created by 5-Spot, so its template is unknown.
@@ -166,6 +166,11 @@ reasons:
   HostsSettled: Every host is as wanted.
   ManyHostsRemoved: An edit removes or replaces more than a quarter of the hosts. A Warning.
   MemberEdited: The spec of a member was edited, and differs from the set's.
+  KeptForReclaim: The object is deleted, and stays while its reclaims or bookings protect a server that another object names.
+  WaitingForBooking: A host is not lent until its bookings have ended, because the member that carries them cannot follow the set.
+  AddressShared: Another ScheduledMachine has the same address and port, and a different hostID.
+  ServerNotBlocked: A reclaim or kill switch from before 0.4.0 does not keep another name of its server down.
+  MachineLeftBehind: The object is deleted without its Machine, which it did not control.
   MemberKept: A member would be deleted or moved to another server, and is kept because somebody disabled, killed, held, reclaimed or booked it.
   MemberNameTaken: A ScheduledMachine that is no member has the host's name. Also a Warning.
   MemberRefused: A write to a member failed. Also a Warning.

@@ -77,11 +77,17 @@ async def check_finalizers(installation: Installation, result: CheckResult) -> N
         *((SCHEDULED_MACHINE.resource, obj.head) for obj in machines),
         *((resources[schedule.kind], obj.head) for schedule, obj in schedules.objects.items()),
     ]
+    kept = {obj.head.uid for obj in machines if obj.head.deleting and "keptFor" in summarize_machine(obj).status.raw}
     for resource, head in objects:
         since = read_instant(head.deletion_timestamp)
         if since is None or not head.finalizers:
             continue
         key = Key(head.namespace, head.name)
+        if head.uid in kept:
+            problem = f"{key} was deleted, and stays to keep its server reclaimed or booked"
+            advice = "It goes when its reclaims and bookings end. To see how to end them:"
+            result.warning(names.Reason.KEPT_FOR_RECLAIM, problem, advice, f"fivespot why {key}", cause=Cause("", key))
+            continue
         if installation.now - since < installation.stuck_after:
             if names.FINALIZER in head.finalizers and key in held:
                 problem = f"{key} was deleted and is held or paused, so its deletion, and any uninstalling, hangs"

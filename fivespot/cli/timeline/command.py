@@ -18,7 +18,7 @@ from fivespot.cli.timeline.live import read_live
 from fivespot.cli.timeline.period import read_period
 from fivespot.cli.timeline.report import TimelineInputs, TimelineReport
 from fivespot.cli.timeline.samples import read_samples
-from fivespot.cli.timeline.sets import with_members
+from fivespot.cli.timeline.sets import warn_of_other_schedules, with_members
 from fivespot.cli.timeline.text import ASCII, UNICODE
 from fivespot.cli.zones import read_zone
 from fivespot.forecast.schedules import ProviderKinds, followed_exchanges, listed, select, zone_name
@@ -74,6 +74,8 @@ def timeline(
         for schedule in chosen:
             # Problems of all schedules are reported before anything is shown.
             prepare(schedule, known.provider(schedule))
+    if name is None:
+        warn_of_other_schedules(objects, chosen)
     for number, schedule in enumerate(chosen):
         zoned = read_zone(zone or zone_name(schedule, inputs.schedules, exchanges), f"{schedule}: spec.timezone")
         period = read_period(start, end, zoned, now)

@@ -48,7 +48,6 @@ async def read_live(session: Session, name: str) -> FetchedSchedule:
     first = schedule_of(target, obj)
     machines = [obj] if target.is_machine else []
     if target.resource.kind == names.SET_KIND:
-        # While a set changes its schedule, the hosts that still follow the former one are left out.
         machines = await members_of(session, target.key)
     if (first.kind, first.key) != (target.resource.kind, target.key):
         obj = _required(await find_schedule(session, first), name, first.label)

@@ -9,11 +9,14 @@ from typing import Any, Final
 
 from fivespot.api import InvalidObject, names, scheduledmachine, scheduledmachineset, validate
 from fivespot.api.scheduledmachineset import ScheduledMachineSetSpec
+from fivespot.cli.console import warn
 from fivespot.controllers.scheduledmachineset import expand, read_set
-from fivespot.forecast.schedules import find_schedules
+from fivespot.forecast.schedules import Schedule, find_schedules
 from fivespot.forecast.spec_fields import unknown_fields
+from fivespot.lending.kinds import MACHINES
 from fivespot.lending.status import text_at
 from fivespot.runtime import ConfigError
+from fivespot.views.wording import listed
 
 Json = dict[str, Any]
 
@@ -36,6 +39,19 @@ def with_members(objects: Sequence[Json]) -> list[Json]:
             "which is not in the files: add its file with another -f"
         )
     return [*objects, *members]
+
+
+def warn_of_other_schedules(objects: Sequence[Json], shown: Sequence[Schedule]) -> None:
+    """Name the hosts that are missing from the timeline of their set, because they follow a schedule of their own."""
+    labels = {f"{each.kind}/{each.name}" for each in shown}
+    hosts_by_schedule: dict[str, list[str]] = {}
+    for body in objects:
+        schedule = MACHINES.schedule_of("", body)
+        is_member = body["kind"] == names.KIND and text_at(body, "metadata", "labels", names.LABEL_SET)
+        if is_member and schedule.name and schedule.label not in labels:
+            hosts_by_schedule.setdefault(schedule.label, []).append(text_at(body, "metadata", "name"))
+    for label, hosts in hosts_by_schedule.items():
+        warn(f"the hosts that follow {label} are only in that schedule's timeline: {listed(hosts)}")
 
 
 def _check_fields(body: Json) -> None:

@@ -94,6 +94,7 @@ def _of_schedule(e: ScheduleExplanation, page: _Page) -> Iterator[str]:
 
 def _of_reported(e: ReportedExplanation, page: _Page) -> Iterator[str]:
     yield from _wrapped(page, "Schedule", f"{e.subject.schedule.label}: {e.schedule_state}")
+    yield from _list(page, "Own hours", [f"{listed(hosts)}: {name}" for name, hosts in e.other_schedules.items()])
     elsewhere = "\n".join([e.headline, *(cause.message for cause in e.causes)])
     said = [
         f"{each.type}={each.status} ({each.reason})" + (f": {each.message}" if each.message not in elsewhere else "")

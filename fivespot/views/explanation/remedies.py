@@ -67,6 +67,9 @@ def _rights(evaluated: Evaluated) -> Iterator[Remedy]:
 def _decisions(evaluated: Evaluated) -> Iterator[Remedy]:
     """Yield the decisions of users that can be reverted."""
     snapshot = evaluated.snapshot
+    if snapshot.stored.kept_for:
+        listing = f"fivespot reclaim {snapshot.head.namespace}/{snapshot.head.name} --list"
+        yield Remedy("ListBookings", "the deletion waits for these reclaims and bookings", listing)
     if snapshot.head.deleting:
         return
     if owner := snapshot.head.labels.get(names.LABEL_SET):

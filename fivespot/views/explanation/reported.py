@@ -25,6 +25,7 @@ class ReportedExplanation:
     """The report of the controller, and the state of the schedule.
 
     :param causes: what is wrong with the hosts of a set.
+    :param other_schedules: the hosts of a set that do not follow its template's schedule, by their own.
     """
 
     subject: LendingSummary
@@ -32,6 +33,7 @@ class ReportedExplanation:
     schedule_state: str
     causes: tuple[SharedCause, ...]
     remedies: tuple[Remedy, ...]
+    other_schedules: dict[str, list[str]]
 
     @property
     def settled(self) -> Settled:
@@ -57,6 +59,7 @@ class ReportedExplanation:
             "health": health_json(subject.health),
             "phase": status.phase,
             "schedule": {"name": str(subject.schedule), "state": stable_word(self.schedule_state)},
+            "otherSchedules": self.other_schedules,
             "conditions": [
                 {"type": each.type, "status": each.status, "reason": each.reason, "message": each.message}
                 for each in status.conditions
@@ -92,7 +95,11 @@ async def explain_reported(reader: ClusterReader, subject: LendingSummary, now: 
     if has_members and not fine:
         command = f"fivespot why -n {namespace} -l {names.LABEL_SET}={name}"
         remedies.append(Remedy("ExplainMembers", "for a line about each host", command))
-    return ReportedExplanation(subject, now, state.word, tuple(causes), tuple(remedies))
+    other_schedules: dict[str, list[str]] = {}
+    for member in members:
+        if member.schedule != subject.schedule:
+            other_schedules.setdefault(member.schedule.label, []).append(member.name)
+    return ReportedExplanation(subject, now, state.word, tuple(causes), tuple(remedies), other_schedules)
 
 
 async def _read_members(reader: ClusterReader, subject: LendingSummary, now: datetime) -> list[LendingSummary]:

@@ -107,7 +107,7 @@ def read_lending(obj: Object, kind: LendableKind, now: datetime) -> tuple[Machin
         set=head.labels.get(names.LABEL_SET, ""),
         past=past(status.raw.get("history")),
         message=_shortened(_message(kind, status, health, held)),
-        disabled=not spec.enabled,
+        disabled=not spec.enabled or "keptFor" in status.raw,
         cause=share(cause),
         pinned="Paused" if freeze and not head.deleting else share(_LABELS.get(cause, cause)),
         paused=freeze is not None,

@@ -106,6 +106,7 @@ def test_the_machine_status_holds_the_memory_of_a_reconcile() -> None:
     assert set(members) == {
         *("phase", "message", "conditions", "inSchedule", "ready", "providerID", "nodeRef", "machineRef"),
         *("pausedByClusterAPI", "serverInUseBy", "clusterDeleting"),
+        *("formerNames", "keptFor", "restoredMachineUID"),
         *("blocksServer", "stoppedOn", "refusal", "stopLease", "takenBackBy", "bookedFrom", "bookedUntil", "bookedOn"),
         *("launchCheckHash", "kataHash", "kubeconfig", "lastNode"),
         *("bootstrapRef", "infrastructureRef", "observedGeneration", "lastScheduledTime", "nextCleanup"),

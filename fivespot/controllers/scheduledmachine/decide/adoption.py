@@ -9,15 +9,23 @@ from fivespot.contract import EffectiveVerdict
 from fivespot.lending.cluster_api import Known
 from fivespot.lending.controls import Want
 from fivespot.runtime.objects import replace
+from fivespot.runtime.telemetry import EventNote
 
 from ..observe.snapshot import Snapshot
 from .common_plans import error, known_refusal, waking
-from .plan import PatchMachine, Plan
+from .plan import DropFinalizer, PatchMachine, Plan
 
 
 def with_adoption(snapshot: Snapshot, plan: Plan) -> Plan:
     """Begin a plan with the adoption of a restored Machine, which the plan already treats as ours."""
     machine = snapshot.restored_machine
+    if snapshot.head.deleting and snapshot.disowned is not None and DropFinalizer in map(type, plan.steps):
+        # A Machine that was not adopted yet looks like one that --cascade=orphan is meant to keep.
+        message = (
+            f"Machine {snapshot.head.name} is not controlled by this object and stays; delete it to free its server"
+        )
+        event = EventNote(reason=Reason.MACHINE_LEFT_BEHIND, message=message, warning=True, once=snapshot.head.uid)
+        return replace(plan, events=(*plan.events, event))
     if machine is None or plan.quiet:
         return plan
     if snapshot.ruling().freezes or (snapshot.world.cluster.exists is Known.UNKNOWN and not plan.steps):

@@ -441,3 +441,46 @@ def test_a_machine_that_is_given_back_without_a_manager_stays_back_when_it_retur
         rig.do(managed[1].start())
     rig.wait(600)
     assert not reader.uid(MACHINES, "desk")
+
+
+@pytest.mark.contract("B15.6")
+def test_a_deletion_that_waits_for_reclaims_is_no_error_and_says_how_to_end_each(rig, reader):
+    desk = rig.named("desk")
+    desk.create(hostID="SN-3")
+    rig.wait(60)
+    for times in ("--for 5h", "--from +48h --for 3h"):
+        assert rig.run(f"reclaim desk {times}").exit_code == 0
+    rig.named("bench").create(hostID="SN-3")
+    desk.delete()
+    rig.wait(2 * 3600)
+    assert (reader.doctor("finalizers", "FinalizerStuck"), len(reader.doctor("finalizers", "KeptForReclaim"))) == (
+        [],
+        1,
+    )
+    assert rig.run(reader.why("desk", "--list").removeprefix("fivespot ")).exit_code == 0
+    for _ in range(2):
+        [command] = re.findall("fivespot reclaim [^;]+", rig.json("why desk")["headline"])
+        reader.follow(command, "desk", "bench")
+    assert (desk.find(), rig.named("bench").status["ready"]) == (None, True)
+
+
+@pytest.mark.contract("B15.8")
+def test_an_address_that_leads_to_several_servers_is_acknowledged(rig, reader):
+    for name in ("desk", "bench"):
+        rig.named(name).create(hostID=name, script={"address": "gateway.example.com"})
+    rig.wait(60)
+    [command] = reader.doctor("machines", "AddressShared")
+    reader.follow(command, "desk", "bench")
+    assert reader.doctor("machines", "AddressShared") == []
+
+
+@pytest.mark.contract("B3.6")
+def test_a_namespace_whose_deletion_took_the_ssh_key_first_is_let_go(rig, reader):
+    add_secret(rig)
+    add_desk(rig, REMOTE, {"address": "192.0.2.9", "sshKeyRef": {"name": "ssh"}}, wait=200)
+    rig.api.delete("v1", "Namespace", rig.namespace)
+    rig.wait(1200)
+    [command] = re.findall("kubectl .*", stalled(rig)["message"])
+    assert reader.shell(command)[0] == 0
+    rig.wait(120)
+    assert rig.api.find("v1", "Namespace", rig.namespace) is None

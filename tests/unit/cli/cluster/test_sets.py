@@ -12,6 +12,7 @@ from fivespot.cli.cluster.session import Session
 from fivespot.contract.reclaim import read_ordinary_reclaim
 from fivespot.controllers.scheduledmachineset import SETS, build
 from fivespot.lending.kinds import LENDABLE
+from simulation.fleet import SWITCHES
 from simulation.lab import hosts, template
 
 
@@ -156,3 +157,19 @@ def test_why_prints_a_cause_once_and_counts_more_hosts_than_the_status_names(fle
     assert len(answer["trouble"]) == 20
     text = rig.run("why sms/lab").stdout
     assert (text.count("prdo"), "and 17 more" in text) == (1, True)
+
+
+def test_a_host_with_its_own_hours_is_in_order_while_those_of_the_set_are_closed(fleet, rig):
+    rig.of(SWITCHES, "away").add({"enabled": True})
+    create(rig, [{"name": "a"}, {"name": "b", "schedule": template()["spec"]["schedule"] | {"name": "away"}}])
+    rig.active(False)
+    rig.wait(300)
+    assert (rig.run("why sms/lab").exit_code, findings(rig)) == (0, set())
+    assert rig.json("why sms/lab")["otherSchedules"] == {"ManualSchedule/away": ["b"]}
+    assert "ManualSchedule/away" in rig.run("why sms/lab").stdout
+    tree = {
+        root["name"]: [(each["name"], each["ok"]) for each in root["children"]] for root in rig.json("tree sms/lab")
+    }
+    assert tree == {"away": [("b", True)], "hours": [("lab", True)]}
+    assert "ManualSchedule/away" in rig.run("timeline sms/lab").stderr
+    assert len(rig.json("report sms/lab --by schedule")["rows"]) == 2

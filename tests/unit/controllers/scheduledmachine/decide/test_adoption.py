@@ -38,3 +38,4 @@ def test_one_that_a_person_let_go_is_not_taken_again():
 def test_one_that_a_deletion_has_orphaned_stays():
     plan, _ = judged(snapshot(UP, machine=restored(), children=(), head=head(deleted="2026-11-30T08:59:00Z")))
     assert plan.steps == (DropFinalizer(),)
+    assert [event.reason for event in plan.events] == ["MachineLeftBehind"]
