@@ -28,6 +28,10 @@ class Managers:
     def dead(self) -> list[str]:
         return sorted(set(self._starts) - set(self._running))
 
+    def metrics(self, name: str) -> list[str]:
+        """Return the lines of a manager's metrics."""
+        return self._running[name][0].manager.context.metrics.render().decode().splitlines()
+
     def watch_outage(self, name: str) -> float:
         """Return the seconds for which a manager has been reporting that it cannot watch Machines."""
         if name not in self._running:

@@ -39,8 +39,13 @@ async def keep(one, reclaim=None, *, hours=(0, 1)):
     now = one.cluster.clock.now()
     start, until = (now + timedelta(hours=each) for each in hours)
     reclaim = reclaim or new_reclaim("user7", now, start=start, until=until)
-    one.annotate({reclaim.key: reclaim.encode()})
+    # It is made by day, because the lab's checker knows no reclaims and would miss the cause of a deletion.
+    one.active(False)
     await asyncio.sleep(120)
+    one.annotate({reclaim.key: reclaim.encode()})
+    await asyncio.sleep(1)
+    one.active(True)
+    await asyncio.sleep(60)
     return reclaim
 
 
@@ -201,7 +206,7 @@ async def test_a_restored_set_waits_for_its_members_as_long_as_they_keep_arrivin
     rig.create(hosts=[at("a", 1), at("b", 2), at("c", 3)])
     await asyncio.sleep(60)
     await keep(machine(rig, "b"))
-    backup = {name: as_restored(each) for name, each in (members(rig) | {"lab": rig.get()}).items()}
+    backup = {each.name: as_restored(each.get()) for each in (rig, machine(rig, "a"), machine(rig, "b"))}
     rig.delete()
     machine(rig, "b").delete()
     await asyncio.sleep(300)

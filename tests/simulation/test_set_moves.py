@@ -84,10 +84,8 @@ async def test_a_booked_host_that_waits_to_move_keeps_its_server_and_holds_no_tu
 
 
 def idle_hosts(rig):
-    metrics = rig.probe.managers.running["fleet"].manager.context.metrics
-    return metrics.registry.get_sample_value(
-        "fivespot_set_hosts_waiting_for_booking", {"namespace": "default", "name": rig.name}
-    )
+    lines = rig.probe.managers.metrics("fleet")
+    return sum(float(line.split()[-1]) for line in lines if line.startswith("fivespot_set_hosts_waiting_for_booking"))
 
 
 async def next_night(rig, after=300):
@@ -147,5 +145,5 @@ async def test_a_host_that_a_booking_keeps_idle_is_reported_and_a_new_name_lends
     assert rig.state("Ready") == ("False", "HostsInTrouble")
     rig.edit(hosts=[at("a2", 1)])
     await asyncio.sleep(120)
-    assert (lent(rig), rig.state("Ready")[0], idle_hosts(rig)) == ({"a2": 1}, "True", None)
+    assert (lent(rig), rig.state("Ready")[0], idle_hosts(rig)) == ({"a2": 1}, "True", 0)
     assert await next_night(rig, after=3600) == {}

@@ -59,6 +59,6 @@ def back_up(api: Api, namespace: str) -> list[dict[str, Any]]:
             kinds[definition["metadata"]["name"]] = f"{spec['group']}/{version}", spec["names"]["kind"]
     bodies = [{"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": namespace}}]
     for name in (*_RESTORED_FIRST, *sorted(kinds.keys() - set(_RESTORED_FIRST))):
-        for obj in api.list(*kinds[name], namespace):
-            bodies.append(as_restored(obj) | {"apiVersion": kinds[name][0], "kind": kinds[name][1]})
+        typed = {"apiVersion": kinds[name][0], "kind": kinds[name][1]}
+        bodies += [as_restored(obj) | typed for obj in api.list(*kinds[name], namespace)]
     return bodies

@@ -74,8 +74,7 @@ def timeline(
         for schedule in chosen:
             # Problems of all schedules are reported before anything is shown.
             prepare(schedule, known.provider(schedule))
-    if name is None:
-        warn_of_other_schedules(objects, chosen)
+    warn_of_other_schedules(objects, chosen)
     for number, schedule in enumerate(chosen):
         zoned = read_zone(zone or zone_name(schedule, inputs.schedules, exchanges), f"{schedule}: spec.timezone")
         period = read_period(start, end, zoned, now)

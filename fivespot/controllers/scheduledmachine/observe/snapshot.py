@@ -325,6 +325,11 @@ class Snapshot(msgspec.Struct, frozen=True, dict=True):
         return self.machine is not None and self.stored.is_copy(self.machine.head)
 
     @property
+    def machine_is_idle_copy(self) -> bool:
+        """Whether that copy has no Node, so that it does not stand for a lending."""
+        return self.machine is not None and not self.machine.node and self.machine_is_copy
+
+    @property
     def awaited(self) -> Child | None:
         """Return the object whose provider has to act next: to release it, or to provision it for our Machine."""
         machine = self.machine
