@@ -448,7 +448,7 @@ def test_a_deletion_that_waits_for_reclaims_is_no_error_and_says_how_to_end_each
     desk = rig.named("desk")
     desk.create(hostID="SN-3")
     rig.wait(60)
-    for times in ("--for 5h", "--from 2026-06-01 --for 3h"):
+    for times in ("--for 5h", "--from 2026-06-01T08:00:00Z --for 3h"):
         assert rig.run(f"reclaim desk {times}").exit_code == 0
     rig.named("bench").create(hostID="SN-3")
     desk.delete()
