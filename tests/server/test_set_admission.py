@@ -247,4 +247,4 @@ def test_the_shipped_rights_suffice_to_move_a_booked_member_and_to_let_a_deleted
         assert "SN-1" in member.get()["metadata"]["annotations"][names.ANNOTATION_BOOKED_SERVERS]
         member.delete()
         member.of(SET, "next").edit(hosts=[])
-        member.until(lambda: "dismissed" in member.get()["metadata"]["annotations"][names.ANNOTATION_SET_APPLIED])
+        member.until(lambda: "unlisted_since" in member.get()["metadata"]["annotations"][names.ANNOTATION_SET_APPLIED])

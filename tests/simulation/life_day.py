@@ -103,7 +103,7 @@ class LifeDay:
                 await step()
             await system.sleep_until(max(END, self._now) + _AFTERMATH)
             if self._night_backup is not None:
-                await self._restore_by_day(self._night_backup)
+                await self._restore_by_day(*self._night_backup)
             await self._attend(False)
 
     async def _begin(self):
@@ -449,11 +449,13 @@ class LifeDay:
 
     async def back_up(self, _):
         backup = Backup(self._cluster, self.notes)
-        self._night_backup = backup if backup.at_rest() else None
+        if backup.at_rest():
+            self._night_backup = backup, {seen.uid for seen in self.notes.present().values()}
 
-    async def _restore_by_day(self, backup):
+    async def _restore_by_day(self, backup, member_uids):
         """Bring the machines of the night back into the living namespace, after the last close."""
-        for name in backup.keep_machines_of(self.notes.present()):
+        living = [name for name, seen in self.notes.present().items() if seen.uid in member_uids]
+        for name in backup.keep_machines_of(living):
             self._note("restore by day", name)
             self.notes.copies.append((self._now, name))
         await backup.bring(self._random, linked=False)

@@ -20,7 +20,7 @@ def end_stops_with_objects(notes, counts):
         for stop in (each for each in notes.stops if each.name == name and each.made <= at < each.end):
             if stop.kind == "kill":
                 stop.end = at
-            elif at in _named(notes, stop).lasted(PROMPT):
+            elif at in _must_stay(notes, stop):
                 found.append(f"server/dropped: {name} went at {at:.1f} with a reclaim of a server that is still named")
             else:
                 counts["reclaims that ended with their object"] += 1
@@ -40,9 +40,9 @@ def lingering(notes, counts):
         needed = Spans()
         for stop in (each for each in notes.stops if each.name == name and each.kind != "kill"):
             in_use = Spans((each.created, each.gone) for each in notes.lendings if one_server(each.server, stop.server))
-            needed |= Spans([(stop.made, stop.end)]) & (_named(notes, stop) | in_use)
+            needed |= Spans([(stop.made, stop.end)]) & (_listed(notes, stop) | _named(notes, stop) | in_use)
         counts["deletions that waited for a reclaim"] += bool((waits & needed).lasted(PROMPT))
-        if wrong := (waits - needed).lasted(2 * _MINUTE):
+        if wrong := (waits - needed).lasted(3 * _MINUTE):
             yield f"server/lingers: {name} was deleted and stayed without need from {wrong}"
         if wrong := (waits & needed - notes.when(name, lambda seen: seen.kept)).lasted(_MINUTE):
             yield f"server/lingers: {name} did not say what its deletion waited for from {wrong}"
@@ -57,15 +57,29 @@ def stale_copies(notes):
             yield f"back/copy: {name} was late because of the Machine that was restored at {at:.1f}"
 
 
-def _named(notes, stop):
-    """The time in which a living set or another living ScheduledMachine names the server of a stop."""
+def _must_stay(notes, stop):
+    """The time in which the object of a stop may not go."""
+    listed = _listed(notes, stop)
+    # Once a server has been on no list for a minute, a new entry counts when the set controller could act on it.
+    free = Spans.where(notes.attended) - Spans.where(notes.frozen)
+    unnoticed = Spans((end, free.first(end)) for _, end in (~listed).lasted(_MINUTE - PROMPT))
+    return (listed - unnoticed | _named(notes, stop)).lasted(PROMPT)
+
+
+def _listed(notes, stop):
+    """The time in which a living set lists the server of a stop."""
     is_cloud_machine = not one_server(stop.server, stop.server)
 
     def is_same(name, server):
         return name == stop.name if is_cloud_machine else one_server(server, stop.server)
 
     lists = (span for history in notes.lists.values() for span in history.spans())
-    named = Spans((begin, end) for begin, end, hosts in lists if any(is_same(*host) for host in hosts or ()))
+    return Spans((begin, end) for begin, end, hosts in lists if any(is_same(*host) for host in hosts or ()))
+
+
+def _named(notes, stop):
+    """The time in which another living ScheduledMachine names the server of a stop."""
+    named = Spans()
     for name in notes.seen.keys() - {stop.name}:
         named |= notes.when(name, lambda seen: not seen.deleting and one_server(seen.server, stop.server))
     return named

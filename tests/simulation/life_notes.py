@@ -182,7 +182,9 @@ class Notes:
             self.stored[name].record(at, not event.deleted)
         if self.carrying and (event.deleted or event.old is None):
             return
-        if event.old is None and plural == "machines":
+        # B9.2: a Machine that only makes a provider release its object can never start.
+        releasing = "5spot.finos.org/releasing" in event.new.decode()["metadata"].get("annotations", {})
+        if event.old is None and plural == "machines" and not releasing:
             seen = next(seen for _, _, seen in reversed(list(self.seen[name].spans())) if seen)
             self.lendings.append(Lending(name, seen.side, seen.server, at))
             self.note(at, f"{name}: CREATED on {seen.server}")

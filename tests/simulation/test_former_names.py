@@ -131,9 +131,22 @@ async def test_a_deleted_member_stays_while_a_set_lists_its_server(rig, then):
     else:
         await rig.probe.managers.kill("fleet")
         rig.of(CLUSTERS, "prod").delete()
-    await asyncio.sleep(10)
+    await asyncio.sleep(10 if then.startswith("Cluster") else 100)
     assert not any(map(is_deleting, members(rig).values()))
     assert (lent(rig), len(warnings(member, "ReclaimUnmet"))) == (({"a": 4}, 0) if then == "it ends" else ({}, 1))
+
+
+@pytest.mark.contract("B15.6")
+async def test_a_deleted_member_outlasts_the_moment_in_which_its_host_is_between_two_sets(rig):
+    rig.create(hosts=[at("a", 4)])
+    await asyncio.sleep(60)
+    await keep(machine(rig, "a"))
+    machine(rig, "a").delete()
+    rig.delete()
+    await asyncio.sleep(20)
+    rig.named("next").create(hosts=[at("a", 4)])
+    await asyncio.sleep(300)
+    assert (lent(rig), trouble(rig.named("next"))) == ({}, {"a": "ServerTakenBack"})
 
 
 @pytest.mark.contract("B15.7")
@@ -221,13 +234,19 @@ async def test_a_restored_set_waits_for_its_members_as_long_as_they_keep_arrivin
 
 
 @pytest.mark.contract("B16.4")
+@pytest.mark.parametrize("deadline", ["0s", "50m"])
 @pytest.mark.parametrize(("order", "paused"), [((1, 0, 2), False), ((0, 2, 1), True), ((2, 1, 0), False)])
-async def test_a_machine_that_a_backup_brings_back_after_its_close_goes_at_once(fivespot_cluster, order, paused):
-    async with one_machine(fivespot_cluster, gracefulShutdownTimeout="30m", script={"address": "rack4"}) as rig:
+async def test_a_machine_that_a_backup_brings_back_after_its_close_goes_at_once(
+    fivespot_cluster, order, paused, deadline
+):
+    script = {"address": "rack4", "deleteAfterSeconds": 20}
+    terms = {"gracefulShutdownTimeout": "30m", "script": script, "handback": {"deadline": deadline}}
+    async with one_machine(fivespot_cluster, **terms) as rig:
         backup = [as_restored(rig.child(rig.children[number])) for number in order]
         rig.active(False)
         await asyncio.sleep(HOUR)
         history = rig.status["history"]
+        earlier_events = rig.events()
         rig.pause_cluster(on=paused)
         for body in backup:
             await asyncio.sleep(3)
@@ -235,7 +254,9 @@ async def test_a_machine_that_a_backup_brings_back_after_its_close_goes_at_once(
         rig.pause_cluster(on=False)
         await asyncio.sleep(120)
         assert (rig.present(), rig.status["phase"], rig.status["history"]) == ([], "Inactive", history)
-        assert [each["reason"] for each in rig.events() if each["type"] == "Warning"] == []
+        assert [
+            each["reason"] for each in rig.events() if each not in earlier_events and each["type"] == "Warning"
+        ] == []
         rig.active(True)
         await asyncio.sleep(120)
         assert rig.status["ready"]

@@ -6,7 +6,7 @@ import msgspec
 import pytest
 
 from fivespot.contract.handback import Handback
-from fivespot.controllers.scheduledmachine.decide import late
+from fivespot.controllers.scheduledmachine.decide import late, protection
 from fivespot.controllers.scheduledmachine.observe import servers, snapshot
 from fivespot.lending import control_inputs, deadline
 from fivespot.lending.controls import rule
@@ -34,6 +34,7 @@ MUTANTS = {
     "overlooks an outage": ("deadline/uncounted", 33, (late, "_superseded_deadline", lambda s: None)),
     "always keeps": ("deadline/kept", 17, (deadline, "_before_close", never_failed)),
     "claims no server": ("server/doubled", 4, (servers.ServerUsers, "claim", lambda *_: None)),
+    "keeps no deleted name": ("server/dropped", 900576, (protection, "kept_for", lambda s: "")),
     "stops one name": ("server/lent_against_owner", 1, ignored(taken_back=False)),
     "adopts nothing": ("back/stays", 3, (snapshot.Snapshot, "restored_machine", property(lambda s: None))),
     "gives no grace": ("back/lost", 4, ruled(grace=False)),
@@ -53,11 +54,13 @@ def test_the_guarantees_hold_through_the_events_of_a_day(seed):
 
 @pytest.mark.contract("A3")
 def test_a_new_leader_may_wait_for_a_silent_provider_before_a_hand_back_that_is_overdue():
-    LifeDay(70724, bookings=False).play()
+    LifeDay(70724, bookings=False, deletions=False).play()
 
 
 RARE_DAYS = {
     530018: "a schedule reports its close late and fails again within the grace period",
+    900576: "a reclaimed member is deleted, and its host is between two sets for a moment",
+    900668: "a backup brings an infrastructure object back after its Machine is gone again",
 }
 
 

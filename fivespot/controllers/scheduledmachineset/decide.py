@@ -8,15 +8,19 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator, Mapping
 from datetime import datetime, timedelta
 from enum import IntEnum
-from typing import Literal
+from typing import Final, Literal
 
 import msgspec
 
 from fivespot.lending.servers import server_of
+from fivespot.runtime.objects import replace
 
 from .hosts import Host, SetSpec, on_server_of
-from .member import Member, Note
+from .member import Applied, Member, Note
 from .turns import next_change, turns
+
+_BETWEEN_SETS: Final = timedelta(minutes=1)
+"""How long a server may be on no list while it moves from one set to another, which takes two edits."""
 
 
 class Action(IntEnum):
@@ -153,8 +157,7 @@ def _needed_steps(snapshot: Snapshot, with_turn: set[str]) -> list[Step]:
         needed += _listed(snapshot, host, free=host.name in with_turn)
     for member in snapshot.members.values():
         if member.obj.head.deleting:
-            unneeded = member.name not in snapshot.still_listed
-            if member.reclaims(snapshot.now) and member.applied.dismissed != unneeded:
+            if member.reclaims(snapshot.now) and record_of_deleted(snapshot, member) != member.applied:
                 needed.append(Step(Action.DISMISS, member.name))
         elif not snapshot.lists(member):
             needed += _unlisted(snapshot, member)
@@ -171,7 +174,7 @@ def _seconds_until_changes(snapshot: Snapshot) -> list[float]:
     ends.append(snapshot.restore_ends)
     if any(member.obj.head.deleting and member.reclaims(snapshot.now) for member in snapshot.members.values()):
         # The edit by which another set lists or drops the server of a deleted member does not wake this one.
-        ends.append(snapshot.now + timedelta(minutes=1))
+        ends.append(snapshot.now + _BETWEEN_SETS / 2)
     if snapshot.spec.max_starting:
         ends.append(next_change(snapshot.members, snapshot.now))
     return [(end - snapshot.now).total_seconds() for end in ends if end]
@@ -185,6 +188,15 @@ def is_kept(snapshot: Snapshot, member: Member) -> bool:
     if snapshot.deleting:
         return member.claimed(snapshot.now)
     return not member.stops.issubset(member.applied.stops) or member.held_until(snapshot.now) is not None
+
+
+def record_of_deleted(snapshot: Snapshot, member: Member) -> Applied:
+    """B15.6: return the record of a member that was deleted with reclaims. It stays until that dismisses it."""
+    if member.name in snapshot.still_listed:
+        return replace(member.applied, unlisted_since=0, dismissed=False)
+    now = int(snapshot.now.timestamp())
+    since = min(member.applied.unlisted_since or now, now)
+    return replace(member.applied, unlisted_since=since, dismissed=now - since >= _BETWEEN_SETS.total_seconds())
 
 
 def is_pinned(snapshot: Snapshot, member: Member) -> bool:

@@ -9,7 +9,17 @@ from fivespot.api import names
 from fivespot.lending.former_names import booked_servers_after_move
 from fivespot.runtime.objects import merge_diff, replace
 
-from .decide import Action, Snapshot, Step, awaits_move, changes_server, ends_kill_switch, host_for, is_pinned
+from .decide import (
+    Action,
+    Snapshot,
+    Step,
+    awaits_move,
+    changes_server,
+    ends_kill_switch,
+    host_for,
+    is_pinned,
+    record_of_deleted,
+)
 from .hosts import STOPS, Host, SetSpec, digest, expand, may_set, without_stops
 from .member import Applied, Member
 
@@ -70,7 +80,7 @@ def patch(snapshot: Snapshot, step: Step, member: Member) -> dict[str, Any]:
             spec = _taking_back(ended.intersection(member.applied.stops) - snapshot.spec.stops)
             return {"metadata": {"labels": {names.LABEL_SET: None}, "annotations": marks}, "spec": spec}
         case Action.DISMISS:
-            applied = replace(member.applied, dismissed=member.name not in snapshot.still_listed)
+            applied = record_of_deleted(snapshot, member)
             return {"metadata": {"annotations": {names.ANNOTATION_SET_APPLIED: applied.encode()}}}
         case Action.DRAIN_TIMEOUT:
             return _drain_timeout(snapshot.spec, member)

@@ -79,9 +79,9 @@ def _while_wanted(snapshot: Snapshot, plan: Plan) -> Timeliness:
 
 def _while_leaving(snapshot: Snapshot, plan: Plan) -> Timeliness:
     """Judge the hand-back of an unwanted machine of which some object is left."""
-    if plan.paused and snapshot.machine_is_idle_copy:
-        # B16.4: restores are often made under a pause, and then nothing has reached the server.
-        return _ON_TIME
+    if snapshot.only_restored_remains:
+        # B16.4: the server went back before, so they have no deadline. Under a pause they cannot even reach it.
+        return _ON_TIME if snapshot.paused_by_cluster_api else _with_overdue(snapshot, plan, _ON_TIME)
     found = _with_deadline(snapshot, plan, _ON_TIME)
     found = _with_risk(snapshot, plan, found)
     return _with_overdue(snapshot, plan, found)

@@ -325,9 +325,13 @@ class Snapshot(msgspec.Struct, frozen=True, dict=True):
         return self.machine is not None and self.stored.is_copy(self.machine.head)
 
     @property
-    def machine_is_idle_copy(self) -> bool:
-        """Whether that copy has no Node, so that it does not stand for a lending."""
-        return self.machine is not None and not self.machine.node and self.machine_is_copy
+    def only_restored_remains(self) -> bool:
+        """Whether the objects that exist have arrived since the last lending ended, and have led to no Node."""
+        history = self.stored.history
+        between_lendings = isinstance(history, dict) and "periods" in history and "current" not in history
+        if not between_lendings or self.disowned is not None:
+            return False
+        return self.machine is None or (not self.machine.node and self.machine_is_copy)
 
     @property
     def awaited(self) -> Child | None:

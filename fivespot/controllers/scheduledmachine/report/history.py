@@ -29,7 +29,8 @@ def with_history(snapshot: Snapshot, plan: Plan, times: Timeliness, status: dict
         return status
     exists = "machineRef" in status or "infrastructureRef" in status or "bootstrapRef" in status
     exists = exists or snapshot.disowned is not None
-    if exists and plan.want.down and not late_reason(status) and _came_after_the_last_period(snapshot):
+    if exists and plan.want.down and not late_reason(status) and snapshot.only_restored_remains:
+        # B16.4: their removal is no hand-back.
         exists = False
     facts = Facts(
         now=snapshot.now,
@@ -51,13 +52,6 @@ def with_history(snapshot: Snapshot, plan: Plan, times: Timeliness, status: dict
     )
     status["history"] = advance(stored.history, facts)
     return status
-
-
-def _came_after_the_last_period(snapshot: Snapshot) -> bool:
-    """B16.4: whether the objects are what a restore brings back between two lendings. Their removal is no hand-back."""
-    history = snapshot.stored.history
-    between_periods = isinstance(history, dict) and "periods" in history and "current" not in history
-    return between_periods and (snapshot.world.machine is None or snapshot.machine_is_idle_copy)
 
 
 class HistoryCounters:
