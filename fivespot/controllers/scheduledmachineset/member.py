@@ -35,7 +35,7 @@ class Applied(msgspec.Struct, frozen=True, omit_defaults=True):
     :param labels: keys; ``annotations`` too.
     :param stops: the fields by which the set, and nobody before it, stopped the machine.
     :param removed: the member is on its way out, because its ``host`` has left the list or its ``set`` is deleted.
-    :param unlisted_since: of a member that was deleted with reclaims, the Unix time since which no set lists its server.
+    :param unlisted_since: of a deleted member with reclaims, the Unix time since which no set lists its server.
     :param dismissed: that has lasted, so the member need not stay for any set.
     """
 
