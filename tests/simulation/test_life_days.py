@@ -59,6 +59,9 @@ def test_a_new_leader_may_wait_for_a_silent_provider_before_a_hand_back_that_is_
 
 RARE_DAYS = {
     530018: "a schedule reports its close late and fails again within the grace period",
+    731016: "the second Machine of a window is booked while its schedule is missing",
+}
+RARE_DELETIONS = {
     900576: "a reclaimed member is deleted, and its host is between two sets for a moment",
     900668: "a backup brings an infrastructure object back after its Machine is gone again",
 }
@@ -67,6 +70,12 @@ RARE_DAYS = {
 @pytest.mark.costly
 @pytest.mark.parametrize("seed", RARE_DAYS, ids=RARE_DAYS.get)
 def test_the_guarantees_hold_on_a_day_with_a_rare_coincidence(seed):
+    LifeDay(seed, deletions=False).play()
+
+
+@pytest.mark.costly
+@pytest.mark.parametrize("seed", RARE_DELETIONS, ids=RARE_DELETIONS.get)
+def test_the_guarantees_hold_through_a_rare_order_of_deletions_and_restores(seed):
     LifeDay(seed).play()
 
 

@@ -122,6 +122,13 @@
   fires: {10: 2 ScheduledMachines in team are not launchable (VersionInvalid).}
   labels: {job: fivespot, namespace: team, reason: VersionInvalid}
 
+- alert: FivespotHostsWaitingForBooking
+  series:
+    fivespot_set_hosts_waiting_for_booking{namespace="team",name="lab"}: 3x11 stale
+  quiet: [9, 12]
+  fires: {10: 3 hosts of the set team/lab are not lent until their bookings have ended.}
+  labels: {job: fivespot, namespace: team, name: lab}
+
 - alert: FivespotScheduleUnresolved
   series:
     fivespot_scheduled_machines_unresolved{namespace="team",kind="Toggle",reason="ProviderNotFound"}: 3x11 stale
