@@ -9,7 +9,7 @@ from typing import Any
 
 from fivespot.api import Phase
 
-from .table import Metric, Panel, all_metrics, sections
+from .table import MACHINE_CONTROLLER_SERIES, Metric, Panel, all_metrics, sections
 
 Json = dict[str, Any]
 
@@ -104,17 +104,17 @@ def _expression(metric: Metric, panel: Panel, query: str) -> str:
         metric.query(query, window="$__rate_interval"),
     )
     if panel.style == "problem":
-        # No series means no problem only while there is a leader to export one.
-        expression += f" or 0 * sum(fivespot_is_leader{{{_SELECTED}}} == 1)"
+        # No series means no problem only while there is a machine controller to export one.
+        expression += f" or 0 * sum({MACHINE_CONTROLLER_SERIES}{{{_SELECTED}}})"
     return expression
 
 
 def _empty_panel(metric: Metric, panel: Panel) -> Json:
     defaults: Json = {"unit": panel.unit}
-    if panel.style == "number":
-        defaults["color"] = {"mode": "fixed", "fixedColor": "text"}
-    elif panel.style == "problem":
-        steps = [{"color": "text", "value": None}, {"color": "green", "value": 0}, {"color": "red", "value": 1}]
+    if panel.style in ("number", "problem"):
+        colours = {"green": 0.0, "red": 1.0} if panel.style == "problem" else panel.colours
+        steps: list[Json] = [{"color": "text", "value": None}]
+        steps += [{"color": colour, "value": value} for colour, value in colours.items()]
         defaults["thresholds"] = {"mode": "absolute", "steps": steps}
     else:
         stacked = {"fillOpacity": 40, "stacking": {"mode": "normal"}} if panel.style == "stack" else {}

@@ -110,7 +110,7 @@ Fleet:
     type: counter
     meaning: Kill switches that were turned on.
     panels:
-      - {title: "Kill switches, last day", style: number, queries: {kills: "round(sum(increase($metric[1d])))"}}
+      - {title: "Kill switches, last day", style: number, colours: {orange: 1}, queries: {kills: "round(sum(increase($metric[1d])))"}}
 
   - name: fivespot_finalizer_cleanup_timeouts_total
     type: counter
@@ -222,11 +222,13 @@ Lending:
         summary: A machine has lost its node.
         description: ScheduledMachine {{ $labels.namespace }}/{{ $labels.name }} was ready and is not any more.
       - name: FivespotMachineRemovalStuck
+        outlasts_controller: true
         expr: max by (job, namespace, name) (label_replace(max_over_time($metric{reason="HandbackOverdue"}[2m]), $own_namespace))
         severity: warning
         summary: A machine is not given back.
         description: ScheduledMachine {{ $labels.namespace }}/{{ $labels.name }} should be gone and is not.
       - name: FivespotMachineHeldPastClose
+        outlasts_controller: true
         expr: max by (job, namespace, name) (label_replace(max_over_time($metric{reason="HeldPastClose"}[2m]), $own_namespace))
         severity: warning
         summary: A machine is held past the close of its schedule.
@@ -285,6 +287,7 @@ Lending:
     panels:
       - title: Back on time, last 30 days
         style: number
+        colours: {red: 0, orange: 0.99, green: 1}
         unit: percentunit
         queries:
           share: 1 - sum(increase($metric[30d])) / (sum(increase(fivespot_machine_handbacks_total[30d])) > 0)
@@ -613,31 +616,46 @@ Process:
     labels: [version, instance_id]
     meaning: Always 1.
     alerts:
-      # With several Deployments, those that still run must not hide one that is gone.
+      # Deployments that still run must not hide one that is gone, even if one job scrapes them all. So the terms look
+      # for a job that is gone, for a Lease whose candidates are gone, and for a machine controller without a Lease.
       - name: FivespotDown
         expr: >-
-          absent($metric) or
-          (max by (job, namespace) (max_over_time($metric[1d])) unless on (job, namespace) $metric and on () $metric)
+          absent($metric) or (
+          (max by (job, namespace) (max_over_time($metric[1d])) unless on (job, namespace) $metric)
+          or on (job, namespace)
+          (max by (job, namespace, name)
+          (max_over_time(leader_election_master_status[1d]) and on (job, instance) max_over_time($metric[1d]))
+          unless on (job, namespace, name) leader_election_master_status)
+          or on (job, namespace)
+          (max by (job, namespace)
+          (max_over_time(fivespot_machines_active[1d]) unless on (job, instance) max_over_time(leader_election_master_status[1d]))
+          unless on (job, namespace) fivespot_machines_active)
+          ) and on () $metric
         for: 5m
         severity: critical
-        summary: No manager is scraped.
+        summary: A manager is not scraped.
         description: >-
-          Prometheus has had no metrics of {{ or $labels.job "fivespot" }} for 5 minutes.
+          Prometheus has had no metrics of {{ with $labels.name }}the managers of Lease {{ . }} in {{ end }}{{ or $labels.job "fivespot" }} for 5 minutes.
           Machines may not follow their schedules.
 
   - name: fivespot_is_leader
     type: gauge
     meaning: Whether this process runs the controllers.
     panels:
-      - {title: Leaders, style: number, queries: {leaders: sum($metric)}}
+      - {title: Leaders, style: number, colours: {red: 0, green: 1}, queries: {leaders: sum($metric)}}
       - {title: Leadership, style: stack, queries: {"{{instance}}": $metric}}
     alerts:
+      # Each Deployment has its own Lease, so the leader of one does not count for another.
       - name: FivespotNoLeader
-        expr: max by (job, namespace) ($metric) == 0
+        expr: >-
+          max by (job, namespace, name) (leader_election_master_status $ours) == 0
+          or on (job, namespace) max by (job, namespace) ($metric) == 0
         for: 3m
         severity: critical
         summary: No manager holds the Lease.
-        description: All managers have been on standby for 3 minutes. No machine is created or deleted.
+        description: >-
+          All managers {{ with $labels.name }}of Lease {{ . }} {{ end }}have been on standby for 3 minutes.
+          Machines may not follow their schedules.
 
   - name: leader_election_master_status
     type: gauge

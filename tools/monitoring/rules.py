@@ -6,7 +6,7 @@ from typing import Any
 
 from fivespot.api import names
 
-from .table import Alert, Metric, all_metrics
+from .table import MACHINE_CONTROLLER_SERIES, Alert, Metric, all_metrics
 
 
 def rule_file() -> dict[str, Any]:
@@ -32,7 +32,7 @@ def prometheus_rule() -> dict[str, Any]:
 def _rule(metric: Metric, alert: Alert) -> dict[str, Any]:
     return {
         "alert": alert.name,
-        "expr": metric.query(alert.expr, window="5m"),
+        "expr": _expression(metric, alert),
         **({"for": alert.pending} if alert.pending else {}),
         "labels": {"severity": alert.severity, **({"kind": metric.kind} if metric.kind else {})},
         "annotations": {
@@ -41,3 +41,15 @@ def _rule(metric: Metric, alert: Alert) -> dict[str, Any]:
             "runbook": f"docs/operate/runbooks.md#{alert.name.lower()}",
         },
     }
+
+
+def _expression(metric: Metric, alert: Alert) -> str:
+    expression = metric.query(alert.expr, window="5m")
+    if not alert.outlasts_controller:
+        return expression
+    # When the controller dies, its series end as they do when a server is back, and that would resolve the page. So a
+    # firing alert feeds itself until a controller has reported for a minute, or none has for a day.
+    firing = f'max by (job, namespace, name) (ALERTS{{alertname="{alert.name}", alertstate="firing"}})'
+    reporting = f"{MACHINE_CONTROLLER_SERIES} and on (job) {MACHINE_CONTROLLER_SERIES} offset 1m"
+    seen_lately = f"max_over_time({MACHINE_CONTROLLER_SERIES}[1d])"
+    return f"{expression} or ({firing} unless on (job) ({reporting}) and on (job) {seen_lately})"

@@ -12,6 +12,9 @@ import msgspec
 
 from fivespot.providers.registry import shipped_providers
 
+MACHINE_CONTROLLER_SERIES = "fivespot_machines_active"
+"""Exists exactly while a machine controller leads and is scraped."""
+
 # A join, because the job label depends on how Prometheus finds the manager.
 _OURS = "and on (job, instance) fivespot_controller_info"
 _OWN_NAMESPACE = '"namespace", "$1", "exported_namespace", "(.+)"'
@@ -23,16 +26,21 @@ class Panel(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
     :param queries: legend -> PromQL.
     :param style: ``number`` and ``problem`` are single values at the top; a problem is red unless it is zero.
     :param unit: the id of a Grafana unit.
+    :param colours: for a ``number``, the value from which it has each colour, in ascending order.
     """
 
     title: str
     queries: dict[str, str]
     style: Literal["lines", "stack", "number", "problem"] = "lines"
     unit: str = "short"
+    colours: dict[str, float] = {}
 
 
 class Alert(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
-    """An alerting rule."""
+    """An alerting rule.
+
+    :param outlasts_controller: for an alert on one machine: it goes on firing while no machine controller reports.
+    """
 
     name: str
     expr: str
@@ -40,6 +48,7 @@ class Alert(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
     summary: str
     description: str
     pending: str = msgspec.field(default="", name="for")
+    outlasts_controller: bool = False
 
 
 class Metric(msgspec.Struct, frozen=True, forbid_unknown_fields=True):

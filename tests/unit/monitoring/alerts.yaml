@@ -18,12 +18,63 @@
   fires: {15: Prometheus has had no metrics of providers for 5 minutes. Machines may not follow their schedules.}
   labels: {job: providers}
 
+- alert: FivespotDown
+  series: # One job scrapes two Deployments and a foreign controller. Only the manager of sets goes on.
+    fivespot_controller_info: 1x6 stale _x9 1x5
+    fivespot_machines_active: 0x6 stale _x9 0x5
+    leader_election_master_status{name="machines"}: 1x6 stale _x9 1x5
+    fivespot_controller_info{instance="b"}: 1x22
+    leader_election_master_status{instance="b",name="sets"}: 1x22
+    leader_election_master_status{instance="c",name="foreign"}: 1x2 stale
+  quiet: [11, 17]
+  fires:
+    12: Prometheus has had no metrics of the managers of Lease machines in fivespot for 5 minutes. Machines may not follow their schedules.
+  labels: {job: fivespot, name: machines}
+
+- alert: FivespotDown
+  series: # The same without leader election.
+    fivespot_controller_info: 1x6 stale _x9 1x5
+    fivespot_machines_active: 0x6 stale _x9 0x5
+    fivespot_controller_info{instance="b"}: 1x22
+  quiet: [11, 17]
+  fires: {12: Prometheus has had no metrics of fivespot for 5 minutes. Machines may not follow their schedules.}
+  labels: {job: fivespot}
+
+- alert: FivespotNoLeader
+  series: # Another Deployment of the same job has a leader.
+    fivespot_controller_info: 1x15
+    fivespot_is_leader: 1x3 0x6 1x3
+    leader_election_master_status{name="machines"}: 1x3 0x6 1x3
+    fivespot_controller_info{instance="b"}: 1x15
+    fivespot_is_leader{instance="b"}: 1x15
+    leader_election_master_status{instance="b",name="sets"}: 1x15
+    leader_election_master_status{instance="c",name="foreign"}: 0x15
+  quiet: [6, 11]
+  fires: {7: All managers of Lease machines have been on standby for 3 minutes. Machines may not follow their schedules.}
+  labels: {job: fivespot, name: machines}
+
+- alert: FivespotMachineRemovalStuck
+  series: &outage # One server is back in time to be seen. Then the controller is away for half an hour.
+    fivespot_machines_active: 3x9 stale _x29 0x5
+    fivespot_machine_late{namespace="team",name="back",reason="HandbackOverdue"}: _x2 1x2 stale
+    fivespot_machine_late{namespace="team",name="stuck",reason="HandbackOverdue"}: _x2 1x7 stale
+    fivespot_machine_late{namespace="team",name="held",reason="HeldPastClose"}: _x2 1x7 stale
+  quiet: [1, 41]
+  fires: {40: "ScheduledMachine team/stuck should be gone and is not."}
+  labels: {job: fivespot, namespace: team, name: stuck}
+
+- alert: FivespotMachineHeldPastClose
+  series: *outage
+  quiet: [1, 41]
+  fires: {40: "ScheduledMachine team/held is kept by a hold, a pause or a stop."}
+  labels: {job: fivespot, namespace: team, name: held}
+
 - alert: FivespotNoLeader
   series:
     fivespot_is_leader: 1x4 0x20
     fivespot_is_leader{instance="b"}: 0x5 1x9 0x4 1x3 # takes over after a minute
   quiet: [5, 12, 18, 21]
-  fires: {19: All managers have been on standby for 3 minutes. No machine is created or deleted.}
+  fires: {19: All managers have been on standby for 3 minutes. Machines may not follow their schedules.}
   labels: {job: fivespot}
 
 - alert: FivespotAdmissionPolicyMissing

@@ -36,7 +36,9 @@ async def metrics_of_two_late_machines() -> bytes:
 def test_a_server_that_is_not_back_pages_and_slack_names_every_late_machine() -> None:
     with asyncio.Runner(loop_factory=VirtualTimeLoop) as runner:
         metrics = runner.run(metrics_of_two_late_machines())
-    [config] = re.findall(r"```yaml\n(.*?)```", (ROOT / "docs" / "operate" / "monitoring.md").read_text(), re.DOTALL)
+    [config] = re.findall(
+        r"```yaml\n(route:.*?)```", (ROOT / "docs" / "operate" / "monitoring.md").read_text(), re.DOTALL
+    )
     rules = ROOT / "manifests" / "monitoring" / "fivespot.rules"
     with ExitStack() as stack:
         try:

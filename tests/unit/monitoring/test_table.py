@@ -43,6 +43,8 @@ def test_queries_use_only_labels_that_their_metric_has() -> None:
         texts += [f"{alert.expr} {alert.description}" for alert in metric.alerts]
         found = re.findall(r'by \((.*?)\)|(\w+)[=!]~?"|\$labels\.(\w+)|\{\{(\w+)\}\}', " ".join(texts))
         used = {label for groups in found for label in "".join(groups).split(", ")}
+        joined = [other for other in all_metrics() if re.search(rf"\b{other.name}\b", " ".join(texts))]
+        used -= {label for other in joined for label in other.labels}
         assert used <= {*metric.labels, "job", "namespace", "instance", "le"}, metric.name
 
 

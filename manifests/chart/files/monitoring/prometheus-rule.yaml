@@ -113,7 +113,9 @@ spec:
         runbook: docs/operate/runbooks.md#fivespotmachinenodelost
     - alert: FivespotMachineRemovalStuck
       expr: max by (job, namespace, name) (label_replace(max_over_time(fivespot_machine_late{reason="HandbackOverdue"}[2m]),
-        "namespace", "$1", "exported_namespace", "(.+)"))
+        "namespace", "$1", "exported_namespace", "(.+)")) or (max by (job, namespace, name) (ALERTS{alertname="FivespotMachineRemovalStuck",
+        alertstate="firing"}) unless on (job) (fivespot_machines_active and on (job) fivespot_machines_active offset 1m) and
+        on (job) max_over_time(fivespot_machines_active[1d]))
       labels:
         severity: warning
       annotations:
@@ -122,7 +124,9 @@ spec:
         runbook: docs/operate/runbooks.md#fivespotmachineremovalstuck
     - alert: FivespotMachineHeldPastClose
       expr: max by (job, namespace, name) (label_replace(max_over_time(fivespot_machine_late{reason="HeldPastClose"}[2m]),
-        "namespace", "$1", "exported_namespace", "(.+)"))
+        "namespace", "$1", "exported_namespace", "(.+)")) or (max by (job, namespace, name) (ALERTS{alertname="FivespotMachineHeldPastClose",
+        alertstate="firing"}) unless on (job) (fivespot_machines_active and on (job) fivespot_machines_active offset 1m) and
+        on (job) max_over_time(fivespot_machines_active[1d]))
       labels:
         severity: warning
       annotations:
@@ -271,24 +275,30 @@ spec:
         description: '{{ $value | humanizePercentage }} of the requests of {{ $labels.instance }} fail.'
         runbook: docs/operate/runbooks.md#fivespotapirequestsfailing
     - alert: FivespotDown
-      expr: absent(fivespot_controller_info) or (max by (job, namespace) (max_over_time(fivespot_controller_info[1d])) unless
-        on (job, namespace) fivespot_controller_info and on () fivespot_controller_info)
+      expr: absent(fivespot_controller_info) or ( (max by (job, namespace) (max_over_time(fivespot_controller_info[1d])) unless
+        on (job, namespace) fivespot_controller_info) or on (job, namespace) (max by (job, namespace, name) (max_over_time(leader_election_master_status[1d])
+        and on (job, instance) max_over_time(fivespot_controller_info[1d])) unless on (job, namespace, name) leader_election_master_status)
+        or on (job, namespace) (max by (job, namespace) (max_over_time(fivespot_machines_active[1d]) unless on (job, instance)
+        max_over_time(leader_election_master_status[1d])) unless on (job, namespace) fivespot_machines_active) ) and on ()
+        fivespot_controller_info
       for: 5m
       labels:
         severity: critical
       annotations:
-        summary: No manager is scraped.
-        description: Prometheus has had no metrics of {{ or $labels.job "fivespot" }} for 5 minutes. Machines may not follow
-          their schedules.
+        summary: A manager is not scraped.
+        description: Prometheus has had no metrics of {{ with $labels.name }}the managers of Lease {{ . }} in {{ end }}{{
+          or $labels.job "fivespot" }} for 5 minutes. Machines may not follow their schedules.
         runbook: docs/operate/runbooks.md#fivespotdown
     - alert: FivespotNoLeader
-      expr: max by (job, namespace) (fivespot_is_leader) == 0
+      expr: max by (job, namespace, name) (leader_election_master_status and on (job, instance) fivespot_controller_info)
+        == 0 or on (job, namespace) max by (job, namespace) (fivespot_is_leader) == 0
       for: 3m
       labels:
         severity: critical
       annotations:
         summary: No manager holds the Lease.
-        description: All managers have been on standby for 3 minutes. No machine is created or deleted.
+        description: All managers {{ with $labels.name }}of Lease {{ . }} {{ end }}have been on standby for 3 minutes. Machines
+          may not follow their schedules.
         runbook: docs/operate/runbooks.md#fivespotnoleader
     - alert: FivespotEventLoopSlow
       expr: rate(fivespot_event_loop_lag_seconds_sum[5m]) / rate(fivespot_event_loop_lag_seconds_count[5m]) > 0.25
