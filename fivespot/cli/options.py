@@ -53,12 +53,6 @@ def controllers(texts: Sequence[str], *, alone: bool = True) -> tuple[str, ...]:
     return tuple(chosen)
 
 
-def admission_policies(chosen: Iterable[str]) -> tuple[str, ...]:
-    """The policies that these controllers rely on: for each kind, one on its authors and one on its controller."""
-    guarded = [name for name in chosen if name in (MACHINE_CONTROLLER, *FLEET_CONTROLLERS)]
-    return tuple(f"{name}-{role}" for name in guarded for role in ("validation", "controller"))
-
-
 def reconcilers(shipped: Iterable[str], providers: Iterable[str]) -> tuple[str, ...]:
     """All that is to run, sorted.
 

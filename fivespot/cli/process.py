@@ -13,6 +13,7 @@ import structlog
 
 from fivespot import __version__
 from fivespot.api import names
+from fivespot.controllers.policies import admission_policies
 from fivespot.controllers.scheduledmachine import PolicyCheck, Restrictions, build
 from fivespot.providers.registry import SHIPPED, shipped_controller
 from fivespot.providers.sdk import build_controller
@@ -41,7 +42,7 @@ from fivespot.runtime.telemetry import tracer_from
 from fivespot.schedule.zones import TZDATA_RELEASE
 
 from .main import complain
-from .options import ManagerOptions, admission_policies
+from .options import ManagerOptions
 
 FIELD_MANAGER = "5spot-controller"
 
@@ -170,7 +171,7 @@ def _administrators_restrictions(options: ManagerOptions, manager: Manager) -> R
         context.clock,
         restrictions,
         whole_cluster=context.settings.namespaces is None,
-        policies=admission_policies(options.controllers),
+        policies=admission_policies(options.controllers, options.machine_settings.workload_namespaces),
     )
 
     def observe_lease(lease: Object) -> None:

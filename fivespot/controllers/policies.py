@@ -1,9 +1,9 @@
-"""Reads from an admission policy and its binding whether they are in force, and for whom. Pure."""
+"""The admission policies that controllers rely on, and whether a stored one is in force, and for whom. Pure."""
 
 from __future__ import annotations
 
 import re
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
 from typing import Any, Final
 
 from fivespot.api import names
@@ -20,10 +20,42 @@ BINDINGS: Final = Resource(
     namespaced=False,
 )
 
+_OWNER_POLICY: Final = "scheduledmachine-owner"
+_POLICIES_BY_CONTROLLER: Final = {
+    "scheduledmachine": (*names.ADMISSION_POLICIES, _OWNER_POLICY),
+    "scheduledcapacity": ("scheduledcapacity-validation", "scheduledcapacity-controller"),
+    "scheduledmachineset": ("scheduledmachineset-validation", "scheduledmachineset-controller"),
+}
+"""Every policy in manifests/admission."""
+
 _EXEMPTING: Final = ("namespaceSelector", "objectSelector", "excludeResourceRules")
 _NARROWING: Final = (*_EXEMPTING, "resourceRules")
 _USER_LIST: Final = re.compile(r"""request\.userInfo\.username\s+in\s*\[((?:'[^'\\]*'|"[^"\\]*"|[\s,])*)\]""")
 _QUOTED: Final = re.compile(r"""(['"])(.*?)\1""")
+
+
+def admission_policies(controllers: Iterable[str], workload_namespaces: Iterable[str] = ()) -> tuple[str, ...]:
+    """Return the policies that a manager watches, and that ``doctor`` checks for it."""
+    of_controllers = [name for controller in controllers for name in _POLICIES_BY_CONTROLLER.get(controller, ())]
+    of_namespaces = [names.ACCESS_POLICY_PREFIX + namespace for namespace in sorted(workload_namespaces)]
+    return (*of_controllers, *of_namespaces)
+
+
+def guards_creation(name: str) -> bool:
+    """Whether ``--require-admission-policy`` waits for a policy.
+
+    Creating no machines would not confine an owner, and access to workload clusters waits for its policy by itself.
+    """
+    return name != _OWNER_POLICY and not name.startswith(names.ACCESS_POLICY_PREFIX)
+
+
+def risk_without(name: str) -> str:
+    """Return a sentence on what can happen while a policy is not in force."""
+    if name == _OWNER_POLICY:
+        return "Without it whoever has the owner's role can change anybody's server."
+    if guards_creation(name) and name.endswith("-validation"):
+        return "Without it the manager creates nothing, or lets users create what RBAC denies them."
+    return "Without it only RBAC limits a stolen token of the manager."
 
 
 def unbound_reason(
@@ -48,6 +80,9 @@ def unbound_reason(
         return f"ValidatingAdmissionPolicy {name} fails open (failurePolicy)"
     if not rules.get("validations"):
         return f"ValidatingAdmissionPolicy {name} has no validations"
+    if name.startswith(names.ACCESS_POLICY_PREFIX):
+        # Such a policy is meant for one namespace.
+        return ""
     if whole_cluster and any(_mapping(bound.get("matchResources")).get(part) for part in _NARROWING):
         return f"ValidatingAdmissionPolicyBinding {name} is limited to a part of the cluster (matchResources)"
     if whole_cluster and any(_mapping(rules.get("matchConstraints")).get(part) for part in _EXEMPTING):

@@ -6,9 +6,11 @@ from collections.abc import Callable
 from pathlib import Path
 
 import pytest
+from click.testing import CliRunner
 
 from controlplane import ControlPlane
 from controlplane.audit import select
+from fivespot.cli.main import cli
 from harness import MANAGER_USER, SYSTEM_NAMESPACE, ManagerProcess, install
 from harness.providers import ProviderKind
 from support import eventually, make_namespace
@@ -68,6 +70,21 @@ def test_a_binding_that_is_deleted_shows_and_holds_back_the_next_creation(plane:
         missing = "ValidatingAdmissionPolicyBinding scheduledmachine-validation does not exist"
         eventually(lambda: missing in manager.health("/readyz")[1], 90, what="the missing binding shows")
         assert rig.machine()["metadata"].get("deletionTimestamp") is None, "what exists stays"
+
+
+def test_an_unbound_owners_policy_is_reported_and_stops_no_lending(plane: ControlPlane, rig: Rig) -> None:
+    plane.kubectl("apply", "--server-side", "-f", str(MANIFESTS / "admission"))
+    plane.api.delete(*BINDING[:2], "scheduledmachine-owner")
+    bound = 'fivespot_admission_policy_bound{policy="scheduledmachine-owner"}'
+    with ManagerProcess(plane, "--require-admission-policy") as manager:
+        rig.create()
+        rig.wait_made()
+        assert manager.metrics()[bound] == 0
+        doctor = CliRunner().invoke(cli, ["doctor", "--check", "policies", "--kubeconfig", str(plane.admin_kubeconfig)])
+        assert doctor.exit_code == 1
+        assert "scheduledmachine-owner" in doctor.stdout
+        plane.kubectl("apply", "--server-side", "-f", str(MANIFESTS / "admission"))
+        eventually(lambda: manager.metrics()[bound] == 1, what="the shipped role lets the manager see the binding")
 
 
 @pytest.mark.long

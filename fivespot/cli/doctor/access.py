@@ -10,8 +10,15 @@ from typing import Final, NamedTuple
 
 from fivespot.api import names
 from fivespot.cli.cluster.kinds import OPTIONAL_KINDS, SCHEDULED_MACHINE
-from fivespot.cli.options import MACHINE_CONTROLLER, admission_policies
-from fivespot.controllers.policies import BINDINGS, POLICIES, unbound_reason, unnamed_reason
+from fivespot.cli.options import MACHINE_CONTROLLER
+from fivespot.controllers.policies import (
+    BINDINGS,
+    POLICIES,
+    admission_policies,
+    risk_without,
+    unbound_reason,
+    unnamed_reason,
+)
 from fivespot.lending.status import value_at
 from fivespot.runtime import CRDS, Client, ConfigError, ForbiddenError, Key, Resource
 from fivespot.views.checks.findings import Cause, CheckResult
@@ -57,12 +64,9 @@ async def _required(installation: Installation, manager: DeployedManager) -> lis
     session = installation.session
     kinds = [*(kind.resource for kind in await session.schedule_kinds()), *OPTIONAL_KINDS]
     provided = [resource for resource in kinds if resource.kind.lower() in manager.controllers]
-    policies = admission_policies(manager.controllers)
+    policies = admission_policies(manager.controllers, manager.workload_namespaces)
     rights = [Right(resource.qualified, ("get",), name=name) for resource in (POLICIES, BINDINGS) for name in policies]
-    for namespace in manager.workload_namespaces:
-        name = names.ACCESS_POLICY_PREFIX + namespace
-        rights += [Right(resource.qualified, ("get",), name=name) for resource in (POLICIES, BINDINGS)]
-        rights.append(Right("secrets", _CHILD, namespace))
+    rights += [Right("secrets", _CHILD, namespace) for namespace in manager.workload_namespaces]
     if (lease := manager.lease_key) is not None:
         rights.append(Right("leases.coordination.k8s.io", ("create",), lease.namespace))
         rights.append(Right("leases.coordination.k8s.io", ("get", "update"), lease.namespace, name=lease.name))
@@ -136,17 +140,14 @@ async def check_policies(installation: Installation, result: CheckResult) -> Non
     """Check the admission policies by the manager's own rules."""
     read, managers = installation.admission_object, await installation.managers()
     whole_cluster = any(not manager.namespaces for manager in managers)
-    needed = [*names.ADMISSION_POLICIES, *(name for each in managers for name in admission_policies(each.controllers))]
+    needed = list(admission_policies([MACHINE_CONTROLLER]))
+    for manager in managers:
+        needed += admission_policies(manager.controllers, manager.workload_namespaces)
     for name in dict.fromkeys(needed):
         policy, binding = await read(POLICIES, name), await read(BINDINGS, name)
         if problem := unbound_reason(name, policy, binding, whole_cluster=whole_cluster):
-            risk = (
-                "Without it the manager creates nothing, or lets users create what RBAC denies them."
-                if name.endswith("-validation")
-                else "Without it only RBAC limits a stolen token of the manager."
-            )
             advice, command = await installation.reinstall(_APPLY_POLICIES)
-            result.error("PolicyNotInForce", problem, f"{risk} {advice}", command)
+            result.error("PolicyNotInForce", problem, f"{risk_without(name)} {advice}", command)
     for name, account in sorted(
         {(name, each.account) for each in managers for name in admission_policies(each.controllers)}
     ):

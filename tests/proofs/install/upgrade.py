@@ -7,7 +7,8 @@ from datetime import UTC, datetime
 from pathlib import Path
 
 from controlplane import select
-from fivespot.cli.options import FLEET_CONTROLLERS, MACHINE_CONTROLLER, admission_policies
+from fivespot.cli.options import FLEET_CONTROLLERS, MACHINE_CONTROLLER
+from fivespot.controllers.policies import admission_policies
 from harness import MANIFESTS, SYSTEM_NAMESPACE
 from harness.wait import eventually
 from proofs.proof import REPOSITORY, Proof

@@ -12,6 +12,7 @@ import structlog
 
 from fivespot.api import Reason, names
 from fivespot.contract import clean
+from fivespot.controllers.policies import guards_creation
 from fivespot.runtime import Object
 from fivespot.runtime.objects import field_writer
 from fivespot.runtime.telemetry import EventNote
@@ -83,7 +84,7 @@ class Restrictions:
             return None
         problem = "it is not known yet whether the admission policy is bound"
         if self.unbound:
-            problem = next(filter(None, self.unbound.values()), "")
+            problem = next((why for name, why in self.unbound.items() if why and guards_creation(name)), "")
         if not problem:
             return None
         message = f"{problem}; nothing is created until it is in force (--require-admission-policy)"
