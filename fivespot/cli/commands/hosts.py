@@ -15,7 +15,7 @@ import click
     "columns",
     multiple=True,
     metavar="TITLE=FIELD",
-    help="The field for a column with another title: name, hostID, priority, owners.users, owners.groups, "
+    help="The field for a column with another title: name, hostID, priority, schedule, owners.users, owners.groups, "
     "labels.KEY, bootstrap.FIELD or infrastructure.FIELD; nothing leaves the column out. Repeatable.",
 )
 @click.option(
@@ -35,7 +35,8 @@ def hosts(**given: Any) -> None:
     workbooks; - is standard input. A column's title is its field: name (or host, hostname, server), hostID, priority,
     labels.KEY, bootstrap.FIELD or infrastructure.FIELD, such as infrastructure.sshKeyRef.name or
     infrastructure.disks[0].path. An empty cell leaves the template's value. Rows that begin with # are left out.
-    The columns owners.users (or owners) and owners.groups take names with ; between them.
+    The columns owners.users (or owners) and owners.groups take names with ; between them. The column schedule takes
+    KIND/NAME, or a NAME of the kind in the template of --into, by default TimeBasedSpotSchedule.
 
     A field gets the type that it has in the template of --into; otherwise a column of whole numbers, or of true and
     false, gets that type. It may end in :text, :int, :bool, :json or :address instead. An address loses its prefix

@@ -161,6 +161,11 @@ def _hosts(block: Block, filters: Sequence[Filter], account: Account) -> Iterato
             account.warnings.append(
                 f"line {row.line}: {row.remark}, and is a host all the same; # before it leaves it out"
             )
+        account.warnings += (
+            f'line {row.line}, column "{title}": the text that is struck through is left out'
+            for at, title in enumerate(header.cells)
+            if at in row.partly_struck
+        )
         states = (cell for title, cell in zip(header.cells, whole.cells, strict=False) if plain(title) == "status")
         idle += [row.line for state in states if state.lower() in _OUT_OF_SERVICE][:1]
         yield whole

@@ -13,7 +13,7 @@ from fivespot.runtime import ConfigError
 from .tables import Row
 
 FIELDS: Final = (
-    "name, hostID, priority, owners.users, owners.groups, labels.KEY, bootstrap.FIELD or infrastructure.FIELD"
+    "name, hostID, priority, schedule, owners.users, owners.groups, labels.KEY, bootstrap.FIELD or infrastructure.FIELD"
 )
 
 Path = tuple[str | int, ...]
@@ -21,13 +21,14 @@ Path = tuple[str | int, ...]
 NAME: Final[Path] = ("name",)
 
 _FIELD: Final = re.compile(
-    r"(?:(name|hostID|priority|owners(?:\.users|\.groups)?)|(labels?|bootstrap|infrastructure)\.([^\s:]+))(?::(text|int|bool|json|address))?",
+    r"(?:(name|hostID|priority|schedule|owners(?:\.users|\.groups)?)|(labels?|bootstrap|infrastructure)\.([^\s:]+))(?::(text|int|bool|json|address))?",
     re.IGNORECASE,
 )
 _WHOLE: Final = {
     "name": ("name", "text"),
     "hostid": ("hostID", "text"),
     "priority": ("priority", "int"),
+    "schedule": ("schedule", "schedule"),
     "owners": ("owners.users", "names"),
     "owners.users": ("owners.users", "names"),
     "owners.groups": ("owners.groups", "names"),

@@ -37,11 +37,13 @@ def hosts(
     target = _read_set(into) if into is not None else {}
     given = {part: value_at(target, ("spec", "template", "spec", f"{part}Spec", "spec")) for part in _PARTS}
     specs = {part: spec for part, spec in given.items() if isinstance(spec, dict)}
+    schedule = value_at(target, ("spec", "template", "spec", "schedule"))
+    schedule = schedule if isinstance(schedule, dict) else {}
     listed = value_at(target, ("spec", "hosts"))
     listed = [each for each in listed if isinstance(each, dict)] if isinstance(listed, list) else []
     raw, shown, account = read_file(file), "standard input" if file == STDIN else file, Account()
     try:
-        entries = read_inventory(raw, Reading(titles, filters, sheet, specs, listed), account)
+        entries = read_inventory(raw, Reading(titles, filters, sheet, specs, listed, schedule), account)
         click.echo(f"{shown}: {count(len(entries), 'host')}", err=True)
     except ConfigError as error:
         raise ConfigError(f"{shown}: {printable(str(error))}") from None
@@ -100,7 +102,8 @@ def _some(hosts: Sequence[str]) -> str:
 def _fields(entry: dict[str, Any]) -> Iterator[tuple[str, Any]]:
     """Yield the fields of an entry with their values, two levels deep, such as ``infrastructure.address``."""
     for field, value in entry.items():
-        if isinstance(value, dict):
+        # One column sets all the fields of a schedule.
+        if isinstance(value, dict) and field != "schedule":
             yield from ((f"{field}.{inner}", each) for inner, each in value.items())
         else:
             yield str(field), value

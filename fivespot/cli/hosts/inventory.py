@@ -15,7 +15,8 @@ from fivespot.schedule.freeze.encodings import decode_feed
 
 from .blocks import Account, Block, Filter, lines_text, read_blocks
 from .columns import NAME, Path, Titles, field_name, plain
-from .tables import DELIMITERS, TITLE_ROWS, Row, check_quotes, csv_rows, other_format
+from .schedules import schedule_reference
+from .tables import DELIMITERS, TITLE_ROWS, Row, check_length, check_quotes, csv_rows, other_format
 from .values import ADDRESS, TYPE_NAMES, Cell, column_type, convert, doubts, type_of, value_at
 from .workbook import is_workbook, read_sheets
 
@@ -30,6 +31,7 @@ class Reading:
 
     :param template: the specs that hosts are merged over, under ``bootstrap`` and ``infrastructure``.
     :param listed: the hosts that the set has so far.
+    :param schedule: the template's reference to its schedule.
     """
 
     titles: Titles
@@ -37,6 +39,12 @@ class Reading:
     sheet: str | None = None
     template: Mapping[str, Any] = field(default_factory=dict)
     listed: Sequence[Json] = ()
+    schedule: Mapping[str, Any] = field(default_factory=dict)
+
+    @property
+    def most_rows(self) -> int:
+        """The number of rows beyond which a file is refused unread. Filters may pick a set from a far longer list."""
+        return MAX_HOSTS * (125 if self.filters else 10)
 
 
 def read_inventory(raw: bytes, reading: Reading, account: Account) -> list[Json]:
@@ -85,14 +93,16 @@ def _from_csv(raw: bytes, reading: Reading) -> tuple[list[Row], Row]:
         advice = f'looks like {other}, and only CSV and .xlsx are read; export the hosts as CSV with a column "name"'
         raise ConfigError(advice if other else _NO_HEADER)
     (*_, line), delimiter = max(found, key=lambda each: each[0])
-    rows = list(csv_rows(text, delimiter))
+    filled_rows = (row for row in csv_rows(text, delimiter) if row.filled)
+    rows = list(islice(filled_rows, reading.most_rows + 1))
+    check_length(len(rows), reading.most_rows)
     [header] = [row for row in rows if row.line == -line]
     check_quotes([row for row in rows if row is not header], delimiter, len(header.cells))
     return rows, header
 
 
 def _from_workbook(raw: bytes, reading: Reading, account: Account) -> tuple[list[Row], Row]:
-    sheets, hidden = read_sheets(raw, reading.sheet)
+    sheets, hidden = read_sheets(raw, reading.sheet, reading.most_rows)
     for name in (name for name, rows in hidden.items() if _best_header(rows, reading.titles)):
         account.warnings.append(f'the hidden sheet "{name}" seems to have hosts, and is left out; --sheet reads it')
     found = {name: best for name, rows in sheets.items() if (best := _best_header(rows, reading.titles))}
@@ -134,6 +144,11 @@ def _values(cells: Sequence[Cell], reading: Reading, account: Account) -> list[A
     type_, column = column_type(cells, reading.template), cells[0].column
     values, name = [convert(cell, type_) for cell in cells], field_name(column.path)
     account.warnings += (f"{lines_text(lines)}: {name} {why}" for lines, why in doubts(cells, type_))
+    if type_ == "schedule":
+        references = [schedule_reference(cell, reading.schedule) for cell in cells]
+        named = sorted({f"{each['kind']}/{each['name']}" for each in references})
+        account.notes.append(f"these schedules have to exist in the set's namespace: {', '.join(named)}")
+        return references
     if type_ == "address":
         if cut := [cell.line for cell, value in zip(cells, values, strict=True) if value != cell.text]:
             account.notes.append(f"{name}: the prefix length was removed in {lines_text(cut)}")

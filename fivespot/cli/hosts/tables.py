@@ -3,11 +3,11 @@
 from __future__ import annotations
 
 import csv
-import io
 import re
 from collections.abc import Iterator
 from typing import Final, NamedTuple
 
+from fivespot.api.scheduledmachineset import MAX_HOSTS
 from fivespot.runtime import ConfigError
 
 DELIMITERS: Final = ",;\t|"
@@ -17,6 +17,9 @@ TITLE_ROWS: Final = 50
 _BLANK: Final = " \t\r\n\xa0\u200b\ufeff\x1a"
 _MARKED: Final = re.compile(r'="(.*)"|\'([0-9].*)')
 """How exporters keep a spreadsheet from reading a number."""
+_ESCAPED_BLANK: Final = re.compile(r"_x(000[9ADad])_")
+"""A tab or a line end as a workbook stores it. Converters carry it over into CSV."""
+_LINE: Final = re.compile(r"(?!\Z)([^\r\n]*)(?:\r\n?|\n|\Z)")
 _OTHER_FORMATS: Final = (
     (r'\A\s*(\{\s*["}]|\[\s*[{"\]])', "JSON"),
     (r"\A\s*<[?!A-Za-z]", "XML or HTML"),
@@ -42,11 +45,13 @@ class Unusable(str):
 class Row(NamedTuple):
     """:param line: where it begins in the file.
     :param remark: how it stands out in a workbook, such as "is hidden".
+    :param partly_struck: the positions of cells from which text was dropped, because it is struck through.
     """
 
     line: int
     cells: list[str]
     remark: str = ""
+    partly_struck: tuple[int, ...] = ()
 
     @property
     def filled(self) -> list[str]:
@@ -55,13 +60,16 @@ class Row(NamedTuple):
 
 def trimmed(cell: str) -> str:
     """Return a cell without the blanks around it, and without a mark for text."""
-    cell = cell.strip(_BLANK)
+    cell = _ESCAPED_BLANK.sub(lambda escape: chr(int(escape[1], 16)), cell)
+    cell = cell.replace("\r\n", "\n").replace("\r", "\n").strip(_BLANK)
     return Text(marked[1] or marked[2] or "") if (marked := _MARKED.fullmatch(cell)) else cell
 
 
 def csv_rows(text: str, delimiter: str) -> Iterator[Row]:
     """:raises ConfigError: the text is not CSV."""
-    reader = csv.reader(io.StringIO(text, newline=None), delimiter=delimiter, skipinitialspace=True)
+    # A StringIO would copy the whole text at four bytes a character, even to read only its first rows.
+    lines = (f"{found[1]}\n" for found in _LINE.finditer(text))
+    reader = csv.reader(lines, delimiter=delimiter, skipinitialspace=True)
     line = 1
     try:
         for cells in reader:
@@ -69,6 +77,14 @@ def csv_rows(text: str, delimiter: str) -> Iterator[Row]:
             line = reader.line_num + 1
     except csv.Error as error:
         raise ConfigError(f"line {line}: is not CSV: {error}") from None
+
+
+def check_length(rows: int, most_rows: int) -> None:
+    """:raises ConfigError: the file has too many rows."""
+    if rows > most_rows:
+        raise ConfigError(
+            f"has more than {most_rows:,} rows, and a set has at most {MAX_HOSTS:,} hosts; export only those to lend"
+        )
 
 
 def check_quotes(rows: list[Row], delimiter: str, width: int) -> None:

@@ -11,6 +11,7 @@ from typing import Any, Final, NamedTuple, NoReturn
 from fivespot.runtime import ConfigError
 
 from .columns import Column, Path, field_name
+from .owners import owner_names, owners_doubt
 from .tables import Text, Unusable
 
 SPREADSHEET_ERROR: Final = re.compile(r"#(N/A|NV|[A-Z/0]+[!?])")
@@ -33,6 +34,8 @@ _FORMATTED: Final = re.compile(
 _NUMERIC: Final = re.compile(r"[-+]?[0-9]{1,15}([., '\u2019\xa0\u202f][0-9]+){0,2}([eE][-+][0-9]+)?")
 _NO_ADDRESS: Final = re.compile(r"[-+0-9,']*(\.[0-9]*)?([eE]\+[0-9]+)?|.*[\s,;].*|(?i:n/a)|[^\w:]+")
 """What a spreadsheet makes of an address that it takes for a number, several addresses in one cell, and none."""
+_HOST_NAME: Final = re.compile(r"(?![0-9]+(\.[0-9]+){2}\.[^.]*$)[\w-]+(\.[\w-]+)*\.?", re.ASCII)
+"""Not what begins like an IPv4 address and has four parts, such as 192.0.2.x."""
 _MONTH: Final = "(?:Jan|Feb|Mar|Apr|May|Jun|Jul|Aug|Sep|Oct|Nov|Dec)"
 _DOUBTFUL: Final = (
     (re.compile(r"[0-9](?:[.,][0-9]+)?E\+[0-9]+"), "looks like a long number whose digits a spreadsheet has cut"),
@@ -92,13 +95,28 @@ def why_unusable(text: str) -> str:
 def doubts(cells: Sequence[Cell], type_: str) -> Iterator[tuple[list[int], str]]:
     """Yield the lines of values that are valid and probably not meant, with the reason."""
     if type_ == "address":
-        named = [cell.line for cell in cells if not _is_ip(cell.text)]
+        no_ips = [cell for cell in cells if not _is_ip(cell.text)]
+        if malformed := [cell.line for cell in no_ips if not _HOST_NAME.fullmatch(cell.text)]:
+            remedy = "give a port or a user a column of its own, such as infrastructure.port"
+            yield malformed, f"is neither an IP address nor a host name, and is used as it is; {remedy}"
+        named = [cell.line for cell in no_ips if _HOST_NAME.fullmatch(cell.text)]
         if 0 < 2 * len(named) <= len(cells):
             yield named, "is no IP address, unlike the others, and is taken for a host name"
-    elif type_ in ("text", "names"):
+    elif type_ in ("text", "names", "schedule"):
         for sign, why in _DOUBTFUL:
             if lines := [c.line for c in cells if sign.fullmatch(c.text) and not isinstance(c.text, Text)]:
                 yield lines, why
+    if type_ == "names":
+        yield from _doubts_on_owners(cells)
+
+
+def _doubts_on_owners(cells: Sequence[Cell]) -> Iterator[tuple[list[int], str]]:
+    mostly_mail = 2 * sum("@" in cell.text for cell in cells) > len(cells)
+    lines_by_doubt: dict[str, list[int]] = {}
+    for cell in cells:
+        if why := owners_doubt(cell.text, users=cell.column.path[-1] == "users", mostly_mail=mostly_mail):
+            lines_by_doubt.setdefault(why, []).append(cell.line)
+    return ((lines, why) for why, lines in lines_by_doubt.items())
 
 
 def column_type(cells: Sequence[Cell], template: Mapping[str, Any]) -> str:
@@ -142,16 +160,10 @@ def convert(cell: Cell, type_: str) -> Any:
         if type_ == "address":
             return _address(text)
         if type_ == "names":
-            return _names(text)
+            return owner_names(text)
         return json.loads(text) if type_ == "json" else text
     except (KeyError, ValueError, RecursionError):
         cell.refuse(f"is not {TYPE_NAMES[type_]}{'' if cell.column.type else f'; correct it, or say {cell.flag}'}")
-
-
-def _names(text: str) -> list[str]:
-    """Return the users or groups in a cell. A distinguished name, such as cn=lab,ou=staff, keeps its commas."""
-    found = (name.strip() for name in re.split(r"[;\n]" if "=" in text else r"[;,\n]", text))
-    return list(dict.fromkeys(filter(None, found)))
 
 
 def _is_ip(text: str) -> bool:

@@ -11,12 +11,13 @@ from typing import Any, Final
 from fivespot.cli.extras import require_modules
 from fivespot.runtime import ConfigError
 
-from .tables import TITLE_ROWS, Row, Text, Unusable, trimmed
+from .tables import TITLE_ROWS, Row, Text, Unusable, check_length, trimmed
 
 _MOST_BYTES: Final = 32 * 2**20
 _MOST_CELLS: Final = 1_000_000
 _EXACT: Final = 10**15
 """Spreadsheets keep 15 digits of a number."""
+_STRICT_NAMESPACE: Final = b"purl.oclc.org/ooxml/spreadsheetml"
 _AS_CSV: Final = "save the sheet as CSV"
 
 
@@ -25,17 +26,18 @@ def is_workbook(raw: bytes) -> bool:
     return raw.startswith((b"PK\x03\x04", b"\xd0\xcf\x11\xe0"))
 
 
-def read_sheets(raw: bytes, name: str | None) -> tuple[dict[str, list[Row]], dict[str, list[Row]]]:
+def read_sheets(raw: bytes, name: str | None, most_rows: int) -> tuple[dict[str, list[Row]], dict[str, list[Row]]]:
     """Return the rows of the sheet with that name, or of all that are visible, by the sheets' names.
 
     Without a name, the first rows of the hidden sheets come second.
 
     :raises ConfigError: the file cannot be read, or has no such sheet.
     """
-    values, formulas = _load(raw)
+    values, formulas = _load(raw, most_rows)
     sheets = [each for each in values if (each.title == name if name else each.sheet_state == "visible")]
     if not sheets:
-        raise ConfigError(f'has no sheet "{name}"; there are {", ".join(values.sheetnames)}')
+        missing = f'sheet "{name}"' if name else "visible sheet with cells"
+        raise ConfigError(f"has no {missing}; there are {', '.join(values.sheetnames) or 'none'}")
     hidden = {each.title: _first_rows(each) for each in values if not name and each not in sheets}
     return {sheet.title: _rows(sheet, formulas[sheet.title]) for sheet in sheets}, hidden
 
@@ -45,7 +47,7 @@ def _first_rows(sheet: Any) -> list[Row]:
     return [Row(line, [trimmed(str(cell or "")) for cell in cells]) for line, cells in rows]
 
 
-def _load(raw: bytes) -> tuple[Any, Any]:
+def _load(raw: bytes, most_rows: int) -> tuple[Any, Any]:
     """Return the workbook with the results of its formulas, and with the formulas themselves."""
     try:
         with zipfile.ZipFile(io.BytesIO(raw)) as archive:
@@ -60,30 +62,70 @@ def _load(raw: bytes) -> tuple[Any, Any]:
     from openpyxl import load_workbook  # noqa: PLC0415 - an optional dependency
 
     try:
-        # It warns of the features that it would lose in saving.
+        _check_parts(raw, most_rows)
+        # openpyxl warns of the features that it would lose in saving.
         with warnings.catch_warnings(action="ignore"):
-            return load_workbook(io.BytesIO(raw), data_only=True), load_workbook(io.BytesIO(raw))
+            return load_workbook(io.BytesIO(raw), data_only=True, rich_text=True), load_workbook(io.BytesIO(raw))
+    except ConfigError:
+        raise
     except Exception as error:
         # openpyxl passes on whatever its parsers raise.
         raise ConfigError(f"is a workbook that cannot be read ({error}); {_AS_CSV}") from error
 
 
+def _check_parts(raw: bytes, most_rows: int) -> None:
+    """Refuse what openpyxl would take for an empty workbook, or would load for a long time in vain."""
+    lengths = []
+    with zipfile.ZipFile(io.BytesIO(raw)) as archive:
+        for name in archive.namelist():
+            if name.endswith("workbook.xml") and _STRICT_NAMESPACE in archive.read(name):
+                raise ConfigError(f'is a Strict Open XML file; {_AS_CSV}, or with the type "Excel Workbook"')
+            if re.fullmatch(r"xl/worksheets/[^/]+\.xml", name):
+                rows = archive.read(name).split(b"</row>")
+                lengths.append(sum(b"</v>" in row or b"</is>" in row for row in rows))
+    # It is not known yet which sheet has the hosts, so the shortest counts.
+    check_length(min(filter(None, lengths), default=0), most_rows)
+
+
+def _extent(sheet: Any) -> tuple[int, int]:
+    """Return the last row and the last column that have a value."""
+    # max_row counts empty cells that have a format, and the public iterators create every cell up to there.
+    filled = [place for place, cell in sheet._cells.items() if cell.value is not None]
+    return max((row for row, _ in filled), default=1), max((column for _, column in filled), default=1)
+
+
 def _rows(sheet: Any, formulas: Any) -> list[Row]:
-    if sheet.max_row * sheet.max_column > _MOST_CELLS:
-        raise ConfigError(f'sheet "{sheet.title}" has more than {_MOST_CELLS:,} cells; {_AS_CSV}')
+    height, width = _extent(formulas)
+    if height * width > _MOST_CELLS:
+        raise ConfigError(
+            f'sheet "{sheet.title}" has values as far as row {height} and column {width}, which makes more than '
+            f"{_MOST_CELLS:,} cells; delete stray values, or {_AS_CSV}"
+        )
     rows = []
-    for line, cells in enumerate(sheet.iter_rows(), 1):
-        hidden = line in sheet.row_dimensions and sheet.row_dimensions[line].hidden
-        struck = any(cell.value is not None and cell.font.strike for cell in cells)
+    for line, cells in enumerate(sheet.iter_rows(max_row=height, max_col=width), 1):
         texts = [_text(cell, formulas.cell(line, column)) for column, cell in enumerate(cells, 1)]
-        rows.append(Row(line, texts, "is hidden" if hidden else "has text that is struck through" if struck else ""))
+        struck = [at for at, cell in enumerate(cells) if any(is_struck for _, is_struck in _runs(cell))]
+        partly_struck = tuple(at for at in struck if _unstruck_text(cells[at]))
+        remark = "has text that is struck through" if len(struck) > len(partly_struck) else ""
+        if line in sheet.row_dimensions and sheet.row_dimensions[line].hidden:
+            remark = "is hidden"
+        rows.append(Row(line, texts, remark, partly_struck))
     for merged in sheet.merged_cells.ranges:
         # A cell that spans rows, such as a rack, holds for each of them.
-        first, *others = rows[merged.min_row - 1 : merged.max_row]
-        for row in others:
-            if row.filled:
-                row.cells[merged.min_col - 1] = first.cells[merged.min_col - 1]
+        for row in rows[merged.min_row : merged.max_row]:
+            if row.filled and merged.min_col <= width:
+                row.cells[merged.min_col - 1] = rows[merged.min_row - 1].cells[merged.min_col - 1]
     return rows
+
+
+def _runs(cell: Any) -> list[tuple[str, bool]]:
+    """Return each part of a cell's text, and whether it is struck through. A part without a font has the cell's."""
+    parts = cell.value if isinstance(cell.value, list) else [cell.value]
+    return [(str(part), bool(getattr(part, "font", cell.font).strike)) for part in parts if part is not None]
+
+
+def _unstruck_text(cell: Any) -> str:
+    return "".join(text for text, is_struck in _runs(cell) if not is_struck).strip()
 
 
 def _text(cell: Any, formula: Any) -> str:
@@ -92,6 +134,9 @@ def _text(cell: Any, formula: Any) -> str:
         # The result "" has the type of a text.
         lost = formula.data_type == "f" and cell.data_type == "n"
         return Unusable("is a formula without a result; open the workbook and save it again") if lost else ""
+    if isinstance(value, list):
+        # What is struck through beside other text is a correction. A cell that is struck as a whole keeps its text.
+        value = _unstruck_text(cell) or str(value)
     if isinstance(value, str):
         text = trimmed(value)
         return Text(text) if text.isdigit() else text

@@ -346,3 +346,70 @@ def test_owners_are_lists_of_users_and_groups_and_a_column_owner_grants_nothing(
         {"name": "b", "owners": {"groups": ["cn=lab,ou=staff", "ml"]}},
         {"name": "c"},
     ]
+
+
+@pytest.mark.parametrize(
+    "cell",
+    [
+        "ops@example.com / lab@example.com",
+        "ops@example.com lab@example.com",
+        "ops@example.com_x000D_lab@example.com",
+        "Desk, Ops <ops@example.com>, Desk, Lab <lab@example.com>",
+        "ops@example.com, The Lab <lab@example.com>",
+    ],
+)
+def test_mail_addresses_are_read_however_they_are_listed(cell):
+    assert read(f'name\tpriority\towners\na\t1\t"{cell}"\n')[0]["owners"]["users"] == [
+        "ops@example.com",
+        "lab@example.com",
+    ]
+
+
+@pytest.mark.parametrize(
+    ("column", "sound", "doubtful"),
+    [
+        ("owners", "u17, u18", "Surname, Forename"),
+        ("owners", "oidc:ops@example.com", "surname, forename"),
+        ("owners", "https://example.com/id#7", "u17/u18"),
+        ("owners", "CN=Night Desk,OU=Staff", "Night Desk"),
+        ("owners", "ops@example.com", "ops@example.com and lab@example.com"),
+        ("owners.groups", "Lab Staff, Physics", "optics / physics"),
+        ("infrastructure.address", "2001:db8::7", "[2001:db8::9]:830"),
+        ("infrastructure.address", "elm.example.com", "root@oak.example.com"),
+        ("infrastructure.address", "elm", "ssh://oak"),
+        ("infrastructure.address", "elm", "198.51.100.x"),
+    ],
+)
+def test_only_the_doubtful_cell_gets_a_warning(column, sound, doubtful):
+    given = f"name\thostID\t{column}\na\tS1\t{sound}\nb\tS2\t{doubtful}\nc\tS3\t{sound}\n"
+    said = run("hosts", "-", given=given).stderr
+    assert re.findall(rf"warning: .*lines? ([-\d, ]+): {column}", said) == ["3"]
+
+
+def test_a_huge_file_is_refused_unless_a_filter_picks_from_it():
+    given = "name,Site\nelm,Bern\n" + "other,Genf\n" * 20_000
+    with pytest.raises(ConfigError, match="20,000 rows"):
+        read(given)
+    assert read(given, "--where", "Site=Bern") == [{"name": "elm"}]
+    assert read(given.replace("other,Genf", ",")) == [{"name": "elm"}]
+
+
+def test_a_column_gives_hosts_their_own_schedules(tmp_path):
+    manifest = tmp_path / "set.yaml"
+    [hosts_set] = [each for each in yaml.safe_load_all(EXAMPLE.read_text()) if each["kind"] == "ScheduledMachineSet"]
+    tide = {"apiVersion": "spotschedules.5spot.finos.org/v2", "kind": "Tide", "name": "low"}
+    weekly = {"apiVersion": "spotschedules.5spot.finos.org/v1alpha1", "kind": "TimeBasedSpotSchedule", "name": "early"}
+    hosts_set["spec"]["template"]["spec"]["schedule"] = tide
+    manifest.write_text(yaml.safe_dump(hosts_set))
+    given = "name,Schedule\nash,Early\nelm,tbss/early\noak,\n"
+    run("hosts", "-", "--into", manifest, given=given)
+    written = yaml.safe_load(manifest.read_text())["spec"]["hosts"]
+    assert [host.get("schedule") for host in written] == [tide | {"name": "early"}, weekly, None]
+    assert read(given)[0]["schedule"] == weekly
+
+
+@pytest.mark.parametrize("cell", ["not on Fridays", "19:00-06:00", "24/7", "N/A"])
+def test_hours_in_place_of_a_schedules_name_are_refused(cell):
+    with pytest.raises(ConfigError, match='line 2, column "Schedule"'):
+        read(f"name,Schedule\nash,{cell}\n")
+    assert read(f"name,Schedule\nash,{cell}\n", "-c", "Schedule=") == [{"name": "ash"}]

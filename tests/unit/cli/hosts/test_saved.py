@@ -4,6 +4,7 @@ import csv
 import io
 import re
 import sys
+import zipfile
 from datetime import date
 
 import pytest
@@ -11,6 +12,8 @@ from click.testing import CliRunner
 from hypothesis import given, settings
 from hypothesis import strategies as st
 from openpyxl import Workbook
+from openpyxl.cell.rich_text import CellRichText, TextBlock
+from openpyxl.cell.text import InlineFont
 from openpyxl.styles import Font
 
 from fivespot.api.yaml_documents import load_documents
@@ -160,3 +163,41 @@ def test_a_hidden_sheet_with_hosts_is_named():
     hosts, said = read(saved(workbook))
     assert (hosts, "Annex" in said, "Lookups" in said) == ([{"name": "a"}], True, False)
     assert read(saved(workbook), "--sheet", "Annex")[0] == [{"name": "b"}]
+
+
+def test_a_correction_inside_a_cell_is_followed_with_a_warning():
+    address = CellRichText(TextBlock(InlineFont(strike=True), "198.51.100.4"), " 198.51.100.5")
+    owners = CellRichText("left; ", TextBlock(InlineFont(b=True), "stayed"))
+    workbook = book(["name", "infrastructure.address", "owners"], ["a", address, owners])
+    workbook.active["C2"].font = Font(strike=True)
+    hosts, said = read(saved(workbook))
+    assert hosts == [{"name": "a", "infrastructure": {"address": "198.51.100.5"}, "owners": {"users": ["stayed"]}}]
+    assert re.findall(r'warning: .*line 2, column "(.*)"', said) == ["infrastructure.address", "owners"]
+
+
+def test_only_values_count_for_the_size_of_a_sheet():
+    workbook = book(["name"], ["a"])
+    workbook.active["XFD900"].font = Font(italic=True)
+    workbook.active.merge_cells("F1:F2")
+    workbook.active.merge_cells("A70:A71")
+    assert read(saved(workbook))[0] == [{"name": "a"}]
+    workbook.active["XFD900"] = "stray"
+    with pytest.raises(ConfigError, match="row 900"):
+        read(saved(workbook))
+
+
+@pytest.mark.parametrize(
+    ("old", "new", "cause"),
+    [
+        (b"schemas.openxmlformats.org/spreadsheetml/2006", b"purl.oclc.org/ooxml/spreadsheetml", "Strict Open XML"),
+        (b"</sheetData>", b"<row><c><v>1</v></c></row>" * 30_000 + b"</sheetData>", "20,000 rows"),
+    ],
+    ids=["strict", "long"],
+)
+def test_a_workbook_that_is_not_loaded_is_refused_with_the_cause(old, new, cause):
+    edited = io.BytesIO()
+    with zipfile.ZipFile(io.BytesIO(saved(book(["name"], ["a"])))) as source, zipfile.ZipFile(edited, "w") as target:
+        for name in source.namelist():
+            target.writestr(name, source.read(name).replace(old, new))
+    with pytest.raises(ConfigError, match=cause):
+        read(edited.getvalue())
