@@ -24,6 +24,26 @@ _INSTANT: Final = re.compile(
 )
 """An instant in UTC, with the time in another zone before it; or a quotation, which is skipped."""
 
+_ISO_TIME: Final = re.compile(
+    r"\d{4}-?(\d\d-?\d\d|W\d\d(-?\d)?)"
+    r"(\D([01]\d|2[0-3])(:?\d\d(:?\d\d([.,]\d+)?)?)?"
+    r"( ?(Z|[+-]\d\d(:?[0-5]\d){0,2}))?)?",
+    re.ASCII,
+)
+"""A date, then perhaps a time, then perhaps an offset."""
+
+
+def read_iso_time(text: str) -> datetime:
+    """Read a date or a time of ISO 8601, in the forms on which all supported versions of Python agree.
+
+    Python 3.14 reads 24:00 as the next midnight, and earlier versions read 20.30 as 0.3 seconds after 20:00.
+
+    :raises ValueError: it has another form, or does not exist.
+    """
+    if not _ISO_TIME.fullmatch(text):
+        raise ValueError(f"{text!r} is not a date or a time of ISO 8601")
+    return datetime.fromisoformat(re.sub(" (?=[Z+-])", "", text))
+
 
 def read_zone(name: str, option: str = "--timezone") -> Zone:
     """Load the zone of that name.
@@ -69,7 +89,7 @@ def in_one_zone(text: str, write: Callable[[datetime], str]) -> str:
 
     def shown(found: re.Match[str]) -> str:
         try:
-            return write(datetime.fromisoformat(found["instant"])) if found["instant"] else found[0]
+            return write(read_iso_time(found["instant"])) if found["instant"] else found[0]
         except (ValueError, OverflowError):
             return found[0]
 

@@ -4,9 +4,10 @@ from __future__ import annotations
 
 import re
 from dataclasses import dataclass, field
-from datetime import UTC, datetime
+from datetime import UTC
 from typing import Final, Literal, TypeAlias
 
+from fivespot.cli.zones import read_iso_time
 from fivespot.schedule.civil import FAR
 from fivespot.schedule.grammar import DAYS
 from fivespot.schedule.intervals import Interval, seconds_of
@@ -71,7 +72,7 @@ def read_spans(name: str, value: str, active: bool, dialect: Dialect) -> SpanRul
 def read_instant(name: str, text: str) -> int:
     """Return an instant in seconds from 1970. Raises :class:`InvalidAnnotation`."""
     try:
-        instant = datetime.fromisoformat(text)
+        instant = read_iso_time(text)
         return max(seconds_of(instant.astimezone(UTC) if instant.tzinfo else instant.replace(tzinfo=UTC)), 0)
     except (ValueError, OverflowError):
         raise InvalidAnnotation(
