@@ -19,6 +19,7 @@ from .public_holidays import PublicHolidays
 from .recurrence import Recurrence
 from .rules import DailyWindow, HourRule, RecurringWindow, SpanWindow, WeeklySchedule, window_length
 from .search import WEEK
+from .weekends import weekend_advice
 
 _SHORT_GAP = 5 * MINUTE
 """A gap in which hardly any machine is drained and up again."""
@@ -68,6 +69,7 @@ def advice_on(schedule: WeeklySchedule) -> list[str]:
 def _holiday_advice(schedule: WeeklySchedule, holidays: PublicHolidays) -> Iterator[str]:
     """Yield the advice on holidays that change nothing, that cost a night, or whose dates end soon."""
     pattern, count_as = Pattern(schedule), DAYS[holidays.count_as]
+    yield from weekend_advice(pattern, holidays)
     if pattern.days_are_alike and not pattern.recurs:
         yield f"holidays has no effect: a holiday has the hours of {count_as}, which are those of every day"
     for weekday in range(7):
@@ -88,7 +90,7 @@ def _holiday_advice(schedule: WeeklySchedule, holidays: PublicHolidays) -> Itera
     if holidays.years[-1] < _FAR_YEAR:
         yield (
             f"holidays of {holidays.country} are known until the end of {holidays.years[-1]}: "
-            "for later years upgrade fivespot, or list them in exceptions"
+            "for later years upgrade fivespot, or list them in holidays.extraDates"
         )
 
 

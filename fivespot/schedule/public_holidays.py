@@ -8,6 +8,7 @@ from __future__ import annotations
 import difflib
 import re
 import warnings
+from bisect import bisect_left
 from collections.abc import Mapping
 from dataclasses import dataclass
 from datetime import date
@@ -31,12 +32,14 @@ class PublicHolidays:
 
     :param count_as: the weekday whose hours a holiday has.
     :param years: the years for which the package has dates.
+    :param extra_days: further days that count as holidays, in order.
     """
 
     country: str
     subdivision: str | None
     count_as: int
     years: range
+    extra_days: tuple[int, ...] = ()
 
     @classmethod
     def parse(cls, country: str, subdivision: str | None, count_as: int = SUNDAY) -> PublicHolidays:
@@ -45,7 +48,7 @@ class PublicHolidays:
         if country not in countries.values():
             raise GrammarError(
                 f'"{country}" is not the code of a country: use its two capital letters of ISO 3166, such as DE or US',
-                suggestion=_nearest(country, countries),
+                suggestion=_country_hint(country, countries),
                 field="country",
             )
         calendar = _calendar(country, None, ())
@@ -64,17 +67,43 @@ class PublicHolidays:
     @property
     def last_day(self) -> int:
         """A day after which there is no holiday."""
-        return _new_year(self.years.stop)
+        return max((_new_year(self.years.stop), *self.extra_days[-1:]))
+
+    @property
+    def weekend(self) -> list[int]:
+        """The weekdays of the place's weekend, in order. Of a place that has moved its weekend, the latest."""
+        calendar = _calendar(self.country, self.subdivision, ())
+        last_week = [date(self.years[-1], 12, day) for day in range(25, 32)]
+        return sorted(day.weekday() for day in last_week if calendar.is_weekend(day))
+
+    def worked_weekend_days(self, first: int, last: int) -> list[int]:
+        """Return the weekend days of a period that are officially worked in exchange for a day off, in order."""
+        first = max(first, _new_year(self.years.start))
+        last = min(last, _new_year(self.years.stop) - 1)
+        if first > last:
+            return []
+        years = range(date_of(first).year, date_of(last).year + 1)
+        worked = {day for year in years for day in _worked_weekend_days(self.country, self.subdivision, year)}
+        return sorted(day for day in worked if first <= day <= last and not self.name(day))
 
     def name(self, day: int) -> str:
         """Return the name of the holiday on a day, or an empty string."""
-        if not _new_year(self.years.start) <= day < self.last_day:
-            return ""
-        return _year(self.country, self.subdivision, date_of(day).year).get(day, "")
+        extra_name = "Day off" if self._next_extra(day) == day else ""
+        if not _new_year(self.years.start) <= day < _new_year(self.years.stop):
+            return extra_name
+        return _year(self.country, self.subdivision, date_of(day).year).get(day, extra_name)
 
     def next(self, day: int) -> int | None:
         """Return the first holiday from a day on."""
-        first = date_of(min(max(day, _new_year(self.years.start)), self.last_day)).year
+        candidates = (self._next_public(day), self._next_extra(day))
+        return min((each for each in candidates if each is not None), default=None)
+
+    def _next_extra(self, day: int) -> int | None:
+        index = bisect_left(self.extra_days, day)
+        return self.extra_days[index] if index < len(self.extra_days) else None
+
+    def _next_public(self, day: int) -> int | None:
+        first = date_of(min(max(day, _new_year(self.years.start)), _new_year(self.years.stop))).year
         for year in range(first, self.years.stop):
             for each in _year(self.country, self.subdivision, year):
                 if each >= day:
@@ -90,6 +119,12 @@ def _new_year(year: int) -> int:
 def _year(country: str, subdivision: str | None, year: int) -> Mapping[int, str]:
     """Return the names of a year's holidays by their days, in order."""
     return {day_of(day): name for day, name in sorted(_calendar(country, subdivision, (year,)).items())}
+
+
+@lru_cache(maxsize=512)
+def _worked_weekend_days(country: str, subdivision: str | None, year: int) -> frozenset[int]:
+    """Return at least those of a year: the package always adds the ones that make up for a day of another year."""
+    return frozenset(map(day_of, _calendar(country, subdivision, (year,)).weekend_workdays))
 
 
 def _calendar(country: str, subdivision: str | None, years: tuple[int, ...]) -> HolidayBase:
@@ -108,11 +143,30 @@ def _countries() -> dict[str, str]:
     return {name: names[1] for names in COUNTRIES.values() for name in names}
 
 
+def _country_hint(given: str, countries: Mapping[str, str]) -> str | None:
+    """Return what to write for a country's name, or None if that is not certain."""
+    # People name the parts of the United Kingdom as countries, and their holidays differ.
+    if part := _nearest(given, _calendar("GB", None, ()).subdivisions_aliases):
+        return f'"GB" with the subdivision {part}'
+    # Codes count only if they are exact, since an abbreviation such as GER is one letter from another country's.
+    names = {name: code for name, code in countries.items() if not name.isupper() or _letters(name) == _letters(given)}
+    return _nearest(given, names)
+
+
 def _nearest(given: str, codes: Mapping[str, str]) -> str | None:
-    """Return the code whose name is most like the given text, in quotes."""
+    """Return, in quotes, the code of the one name that the given text is, but for a slip of the keyboard.
+
+    A wrong hint would be followed and give another place's holidays, so there is none in doubt.
+    """
     known = {_letters(name): code for name, code in codes.items()}
-    found = difflib.get_close_matches(_letters(given), known, n=1, cutoff=0.7)
-    return f'"{known[found[0]]}"' if found else None
+    written = _letters(given)
+    if written in known:
+        return f'"{known[written]}"'
+    similar = difflib.get_close_matches(written, known, cutoff=0.8)
+    slips = [name for name in similar if name[0] == written[0] and abs(len(name) - len(written)) <= 1]
+    completions = [name for name in known if name.startswith(written)]
+    meant = {known[name] for name in (*slips, *completions)}
+    return f'"{meant.pop()}"' if slips and len(meant) == 1 else None
 
 
 def _letters(name: str) -> str:

@@ -3,11 +3,26 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
+from dataclasses import replace
 from datetime import date, datetime, timedelta
 
+from .civil import day_of
 from .errors import GrammarError
-from .fields import date_text, entries, flag, local_date, start_and_end, text, text_of, texts, within, zone_of
-from .grammar import DAYS, parse_duration, parse_instant
+from .fields import (
+    date_as_text,
+    date_text,
+    entries,
+    flag,
+    local_date,
+    start_and_end,
+    text,
+    text_of,
+    texts,
+    values,
+    within,
+    zone_of,
+)
+from .grammar import DAYS, parse_date, parse_duration, parse_instant
 from .public_holidays import SUNDAY, PublicHolidays
 from .rules import (
     MAX_LEAD,
@@ -84,7 +99,10 @@ def _holidays(place: object) -> PublicHolidays | None:
         if count_as not in DAYS:
             raise GrammarError(f"must be one of {', '.join(DAYS)}", field="countAs")
         subdivision = None if place.get("subdivision") is None else text_of(place, "subdivision")
-        return PublicHolidays.parse(text_of(place, "country"), subdivision, DAYS.index(count_as))
+        public = PublicHolidays.parse(text_of(place, "country"), subdivision, DAYS.index(count_as))
+        with within("extraDates"):
+            extra_days = {day_of(parse_date(date_as_text(each))) for each in values(place, "extraDates")}
+        return replace(public, extra_days=tuple(sorted(extra_days)))
 
 
 def margin(spec: Mapping[str, object], name: str) -> timedelta:

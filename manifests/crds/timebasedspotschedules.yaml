@@ -308,6 +308,17 @@ spec:
                     - fri
                     - sat
                     - sun
+                  extraDates:
+                    description: Further local dates YYYY-MM-DD that count as holidays, such as a company's own
+                      days off.
+                    type: array
+                    items:
+                      type: string
+                      maxLength: 32
+                      x-kubernetes-validations:
+                      - message: must be a date YYYY-MM-DD that exists
+                        rule: self.matches(r'^([1-8][0-9]{3}-((0[13578]|1[02])-(0[1-9]|[12][0-9]|3[01])|(0[469]|11)-(0[1-9]|[12][0-9]|30)|02-(0[1-9]|1[0-9]|2[0-8]))|([1-8][0-9](0[48]|[2468][048]|[13579][26])|([2468][048]|[1357][26])00)-02-29)$')
+                    maxItems: 1000
                 required:
                 - country
               exceptions:

@@ -33,6 +33,7 @@ from .object_state import ObjectState
 from .overrides import OverrideOutcome
 from .status import (
     OVERRIDE_HELD,
+    SPEC_WARNINGS,
     broken_status,
     decided_status,
     only_generations_differ,
@@ -106,8 +107,10 @@ class ScheduleReporter:
         """Report a verdict; False if the object has changed since it was read."""
         key, generation, prepared = obj.key, obj.head.generation, state.prepared
         announced = with_kept_close(status, verdict, base, outcome.records, now)
+        # Advice that depends on the date cannot be prepared once for a spec, so it comes with the verdict.
+        advice = [*prepared.advice, *(note.message for note in verdict.notes if note.reason == SPEC_WARNINGS)]
         wanted = decided_status(
-            status, announced, generation=generation, now=now, records=outcome.records, advice=prepared.advice
+            status, announced, generation=generation, now=now, records=outcome.records, advice=advice
         )
         base = with_calendar_end(base, outcome.records) if isinstance(base, Verdict) else base
         conditions = base.conditions if isinstance(base, Verdict) else ()

@@ -138,6 +138,8 @@ class HolidaysSpec(ApiModel):
     """The code of a state or province, such as BY. Without it only the holidays of the whole country count."""
     count_as: Literal["mon", "tue", "wed", "thu", "fri", "sat", "sun"] | None = None
     """The day whose hours and windows a holiday has; by default sun."""
+    extra_dates: Annotated[list[LocalDate], Field(max_length=1000)] | None = None
+    """Further local dates YYYY-MM-DD that count as holidays, such as a company's own days off."""
 
 
 class TimeBasedSpotScheduleSpec(ApiModel):

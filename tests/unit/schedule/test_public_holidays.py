@@ -8,6 +8,7 @@ import yaml
 
 from fivespot.schedule import ScheduleError, Timeline, read_schedule
 from fivespot.schedule.advice import advice_on
+from fivespot.schedule.weekends import worked_weekend_advice
 
 pytestmark = pytest.mark.contract("C18")
 
@@ -139,3 +140,69 @@ def test_a_name_that_is_like_none_gets_the_list_and_no_guess() -> None:
     with pytest.raises(ScheduleError, match=r"BY \(Bayern\)") as raised:
         schedule(OFFICE, {"country": "DE", "subdivision": "Bavaria"})
     assert raised.value.suggestion is None
+
+
+@pytest.mark.parametrize("country", ["Holland", "GER", "UAE", "SUI", "Island", "Korea North", "Dominican", "Siberia"])
+def test_a_name_that_resembles_another_country_gets_no_guess(country) -> None:
+    with pytest.raises(ScheduleError) as raised:
+        schedule(OFFICE, {"country": country})
+    assert raised.value.suggestion is None
+
+
+@pytest.mark.parametrize(("country", "subdivision"), [("Scotland", "SCT"), ("northern ireland", "NIR")])
+def test_a_part_of_the_united_kingdom_gets_both_codes(country, subdivision) -> None:
+    with pytest.raises(ScheduleError) as raised:
+        schedule(OFFICE, {"country": country})
+    assert raised.value.suggestion.split('"')[1::2] == ["GB", subdivision]
+
+
+@pytest.mark.contract("C18.1")
+@pytest.mark.parametrize("windows", [OFFICE, BY_DAYS, BY_SPAN], ids=["office", "days", "span"])
+@pytest.mark.parametrize("wednesday", ["2029-08-15", "2125-08-15"], ids=["soon", "after the package's years"])
+def test_an_extra_date_has_the_hours_of_a_public_holiday(windows, wednesday) -> None:
+    rules = schedule(windows, BAVARIA | {"extraDates": [wednesday, "2027-12-24"]})
+    assert changes(rules, wednesday) == changes(rules, EPIPHANY) != changes(schedule(windows), wednesday)
+
+
+@pytest.mark.contract("C18.1")
+@pytest.mark.parametrize("country", ["EG", "SA"])
+@pytest.mark.parametrize(
+    "windows",
+    [[OFFICE[0] | {"days": ["sun-thu"]}], [BY_DAYS[0], BY_DAYS[1] | {"days": ["fri-sat"]}]],
+    ids=["office", "nights"],
+)
+def test_a_working_sunday_is_named_with_the_day_that_holidays_should_count_as(country, windows) -> None:
+    [advice] = advice_on(schedule(windows, {"country": country}))
+    assert advice_on(schedule(windows, {"country": country, "countAs": advice.split()[-1]})) == []
+
+
+@pytest.mark.parametrize("country", ["EG", "IR"])
+def test_an_office_that_rests_on_sundays_gets_no_advice_on_its_countrys_weekend(country) -> None:
+    assert advice_on(schedule(OFFICE, {"country": country})) == []
+
+
+@pytest.mark.contract("C18.1")
+@pytest.mark.parametrize(
+    ("windows", "working_day"),
+    [
+        (OFFICE, ["+Sat 08:00", "-Sat 18:00"]),
+        (BY_DAYS, ["-Sat 07:00", "+Sat 19:00"]),
+        (BY_SPAN, ["-Sat 07:00", "+Sat 19:00"]),
+    ],
+)
+def test_a_worked_saturday_is_named_with_the_exception_that_makes_it_a_working_day(windows, working_day) -> None:
+    july = datetime(2026, 7, 1, tzinfo=BERLIN)
+    [advice] = worked_weekend_advice(schedule(windows, {"country": "HU"}), july)
+    mended = schedule(windows, {"country": "HU"}, exceptions=[yaml.safe_load(advice[advice.index("{") :])])
+    assert changes(mended, "2026-08-08")[1:] == working_day
+    assert [*advice_on(mended), *worked_weekend_advice(mended, july)] == []
+
+
+@pytest.mark.parametrize(
+    ("windows", "now"),
+    [(OFFICE, "2026-05-01"), (OFFICE, "2026-08-09"), (BY_DAYS[:1], "2026-08-01")],
+    ids=["far ahead", "past", "closed by day anyway"],
+)
+def test_a_worked_saturday_that_does_not_matter_gets_no_warning(windows, now) -> None:
+    at = datetime.fromisoformat(now).replace(tzinfo=BERLIN)
+    assert not list(worked_weekend_advice(schedule(windows, {"country": "HU"}), at))

@@ -841,8 +841,7 @@ spec:
                 items:
                   type: string
               keptFor:
-                description: Kind and name of the object that would lend the server, while this deleted one stays
-                  for its reclaims.
+                description: The object that would lend the server, while this deleted one stays for its reclaims.
                 type: string
               restoredMachineUID:
                 description: Uid of the Machine, if that is a backup's copy of one that this object has had before.
