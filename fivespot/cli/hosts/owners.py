@@ -15,7 +15,7 @@ _FAMILY_AND_GIVEN: Final = re.compile(r"(?:^|[,;\n]) *([\w'-]+) *, *([\w'.-]+) *
 def owner_names(text: str) -> list[str]:
     """Return the users or groups in a cell. A distinguished name, such as cn=lab,ou=staff, keeps its commas."""
     text = _WITH_DISPLAY_NAME.sub(r";\1;", text)
-    names = []
+    names: list[str] = []
     for entry in map(str.strip, re.split(r"[;\n]" if "=" in text else r"[;,\n]", text)):
         names += re.findall(_MAIL, entry) if _SEVERAL_MAILS.fullmatch(entry) else [entry]
     return list(dict.fromkeys(filter(None, names)))

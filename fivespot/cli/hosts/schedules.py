@@ -36,6 +36,6 @@ def schedule_reference(cell: Cell, of_template: Mapping[str, Any]) -> dict[str, 
 def _full_kind(written: str) -> str:
     """Return the kind for a name that kubectl takes; "" if it is none. Other providers' kinds are written in full."""
     for provider in shipped_providers():
-        if written.lower() in (provider.kind.lower(), provider.plural, *provider.short_names):
+        if written.lower() in (provider.kind.lower(), provider.plural, *(provider.short_names or ())):
             return provider.kind
     return written if re.fullmatch("[A-Z][A-Za-z0-9]+", written) else ""
