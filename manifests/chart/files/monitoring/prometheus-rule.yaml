@@ -19,6 +19,16 @@ spec:
         summary: Machines would not start as specified at their next opening.
         description: '{{ $value }} ScheduledMachines in {{ $labels.namespace }} are not launchable ({{ $labels.reason }}).'
         runbook: docs/operate/runbooks.md#fivespotmachinesnotlaunchable
+    - alert: FivespotHostsWaitingForBooking
+      expr: max by (job, namespace, name) (fivespot_set_hosts_waiting_for_booking) > 0
+      for: 10m
+      labels:
+        severity: warning
+      annotations:
+        summary: Hosts are idle because of bookings that have not begun.
+        description: '{{ $value }} hosts of the set {{ $labels.namespace }}/{{ $labels.name }} are not lent until their bookings
+          have ended.'
+        runbook: docs/operate/runbooks.md#fivespothostswaitingforbooking
     - alert: FivespotMachinesInError
       expr: max by (job, namespace) (fivespot_machines_by_phase{phase="Error"}) > 0
       for: 10m
