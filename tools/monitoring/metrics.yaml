@@ -257,6 +257,7 @@ Lending:
       - {title: Hand-backs that are not confirmed, style: stack, queries: {"{{namespace}}/{{name}}: {{reason}}": $metric}}
     alerts:
       - name: FivespotHandbackNotConfirmed
+        outlasts_controller: true
         expr: max by (job, namespace, name) (label_replace(max_over_time($metric[2m]), $own_namespace))
         severity: warning
         summary: A server is not confirmed to be back.

@@ -59,9 +59,16 @@
     fivespot_machine_late{namespace="team",name="back",reason="HandbackOverdue"}: _x2 1x2 stale
     fivespot_machine_late{namespace="team",name="stuck",reason="HandbackOverdue"}: _x2 1x7 stale
     fivespot_machine_late{namespace="team",name="held",reason="HeldPastClose"}: _x2 1x7 stale
+    fivespot_machine_not_confirmed{namespace="team",name="silent"}: _x2 1x7 stale
   quiet: [1, 41]
   fires: {40: "ScheduledMachine team/stuck should be gone and is not."}
   labels: {job: fivespot, namespace: team, name: stuck}
+
+- alert: FivespotHandbackNotConfirmed
+  series: *outage
+  quiet: [1, 41]
+  fires: {40: "The cluster's jobs may still run on the server of ScheduledMachine team/silent."}
+  labels: {job: fivespot, namespace: team, name: silent}
 
 - alert: FivespotMachineHeldPastClose
   series: *outage

@@ -145,7 +145,9 @@ spec:
         runbook: docs/operate/runbooks.md#fivespotmachineheldpastclose
     - alert: FivespotHandbackNotConfirmed
       expr: max by (job, namespace, name) (label_replace(max_over_time(fivespot_machine_not_confirmed[2m]), "namespace", "$1",
-        "exported_namespace", "(.+)"))
+        "exported_namespace", "(.+)")) or (max by (job, namespace, name) (ALERTS{alertname="FivespotHandbackNotConfirmed",
+        alertstate="firing"}) unless on (job) (fivespot_machines_active and on (job) fivespot_machines_active offset 1m) and
+        on (job) max_over_time(fivespot_machines_active[1d]))
       labels:
         severity: warning
       annotations:
