@@ -248,3 +248,12 @@ def test_the_shipped_rights_suffice_to_move_a_booked_member_and_to_let_a_deleted
         member.delete()
         member.of(SET, "next").edit(hosts=[])
         member.until(lambda: "unlisted_since" in member.get()["metadata"]["annotations"][names.ANNOTATION_SET_APPLIED])
+
+
+@pytest.mark.contract("B18.4")
+@pytest.mark.parametrize("on_failure", [{}, {"onScheduleFailure": "Keep"}, {"onScheduleFailure": "HandBack"}], ids=str)
+def test_the_guard_needs_a_hand_back_on_failure_in_a_set_as_in_a_machine(plane, namespace, on_failure):
+    handback = {"deadline": "0s", "enforceOnHost": True, **on_failure}
+    for body in (a_set(namespace, handback=handback), machine("alone", namespace, handback=handback)):
+        refused = refusal(plane.api.create, body)
+        assert refused == "" if "HandBack" in on_failure.values() else "onScheduleFailure" in refused

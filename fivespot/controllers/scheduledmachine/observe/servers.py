@@ -14,6 +14,7 @@ from fivespot.lending.control_inputs import (
     Switches,
     read_own_controls,
     ruling_at,
+    with_host,
 )
 from fivespot.lending.controls import Want
 from fivespot.lending.former_names import booked_server, booked_servers, is_former_name, standing_reclaims
@@ -32,6 +33,9 @@ _FORMER_NAMES: Final = b'"formerNames"'
 _BOOKED: Final = "booked "
 """In the index, before the key of a server that a member has left and still has bookings for."""
 _LONGEST_FIELD: Final = 2048
+
+_KEPT_BY_OWNER: Final = b'"keptByOwner"'
+"""The only control that is in status. A change of it concerns the other names too."""
 
 
 class _Endpoint(msgspec.Struct, frozen=True, gc=False):
@@ -85,6 +89,7 @@ class ServerUsers:
         self._claims: dict[Key, Server] = {}
         scheduled_machines.add_index(_INDEX, _by_spec)
         scheduled_machines.subscribe(self._scheduled_machine_changed)
+        scheduled_machines.subscribe(self._host_changed)
 
     def index(self, objects: Informer) -> None:
         """Follow the Machines, or the objects of one more kind."""
@@ -147,6 +152,10 @@ class ServerUsers:
         if before is not None and before != server:
             self._enqueue_others(key, (before,))
 
+    def names_on(self, key: Key, server: Server) -> set[Key]:
+        """Return the other names that have objects on a server."""
+        return self._marked(key, server)
+
     def object_changed(self, change: Change) -> None:
         """Enqueue the other names of the server of an object that came, began to go, or went."""
         head = change.object.head
@@ -157,6 +166,11 @@ class ServerUsers:
         elif names.ANNOTATION_SERVER in head.annotations and not change.initial:
             came_or_began_to_go = change.old is None or change.old.head.deleting != head.deleting
             self._enqueue_others(change.key, _occupied(head, None) if came_or_began_to_go else ())
+
+    def _host_changed(self, change: Change) -> None:
+        old = change.old
+        if old is not None and (_KEPT_BY_OWNER in old.raw) != (_KEPT_BY_OWNER in change.object.raw):
+            self._enqueue_others(change.key, filter(None, (server_named(old), _stopped_on(old))))
 
     def _scheduled_machine_changed(self, change: Change) -> None:
         old, key = change.old, change.key
@@ -276,6 +290,8 @@ def _with_bookings_left(found: Others, moved: Object, server: Server, now: datet
 def _taken_back(obj: Object, server: Server, now: datetime) -> TakenBack | None:
     """Return the block that a ScheduledMachine puts on the other names of its server, if any."""
     own = read_own_controls(_spec(obj), obj.head.annotations)
+    if _KEPT_BY_OWNER in obj.raw:
+        own = with_host(own, stored_status_of(obj).host.evidence, now)
     ruling = ruling_at(now, own)
     if not ruling.cause.blocks_server or not stored_status_of(obj).blocks_server(ruling.cause):
         return None
