@@ -206,7 +206,8 @@ class SetReconciler:
         if is_over(snapshot, plan):
             self._tell(obj, events.about_deletion(snapshot))
             await remove_finalizer(self._client, SETS, obj, names.SET_FINALIZER)
-            return DONE
+            # Our own write causes no run, and the members that are left need one to set their timers.
+            return Result(requeue_after=_GATHER) if snapshot.members else DONE
         if record.seen != obj.head.generation != obj.read(_Body).status.get("observedGeneration"):
             self._tell(obj, events.about_edit(snapshot))
         record.seen = obj.head.generation
