@@ -7,8 +7,8 @@
 #   controller as well, so the garbage collector deletes one whose owner does not exist, and refers to objects of its own
 #   name alone, so Cluster API adopts and deletes no others for it.
 # - It deletes, and changes, only objects with a mark. 5-Spot sets the label alone, and the owner of a Machine counts too.
-# - A change of a Machine can prepare its drain, announce it in two labels, and restore its marks; it cannot make the
-#   Machine another, or give its Node any other label.
+# - A change of a Machine can prepare its drain, announce it in two labels, set the guard's label and hook, and restore its
+#   marks; it cannot make the Machine another, set another hook, or give its Node any other label.
 # - After a restore it adopts a Machine with both marks and without a controller: it adds the ScheduledMachine of that name
 #   as the controller.
 # - The only bootstrap data that it can give a Machine are 5spot-no-bootstrap-data, a Secret that does not exist, and only
@@ -71,13 +71,13 @@ spec:
     - name: ownLabels
       expression: >-
         ['5spot.finos.org/scheduled-machine', '5spot.node.cluster.x-k8s.io/minutes-left',
-        '5spot.node.cluster.x-k8s.io/until']
+        '5spot.node.cluster.x-k8s.io/until', '5spot.node.cluster.x-k8s.io/stop-at']
     - name: ownAnnotations
       expression: >-
         ['machine.cluster.x-k8s.io/exclude-node-draining',
         'machine.cluster.x-k8s.io/exclude-wait-for-node-volume-detach', '5spot.finos.org/drain-excluded-by',
         '5spot.finos.org/drain-seconds', '5spot.finos.org/infrastructure-uid', '5spot.finos.org/server',
-        '5spot.finos.org/schedule-ref']
+        '5spot.finos.org/schedule-ref', 'pre-terminate.delete.hook.machine.cluster.x-k8s.io/fivespot']
     - name: owners
       expression: object.metadata.?ownerReferences.orValue([])
     - name: oldOwners
