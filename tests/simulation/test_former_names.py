@@ -5,10 +5,12 @@ from datetime import timedelta
 
 import pytest
 
-from fivespot.api import names
+from fivespot.api import names, scheduledmachineset
 from fivespot.contract.reclaim import Emergency, Reclaim
+from fivespot.controllers.scheduledmachineset import SETS, build
 from fivespot.lending.bookings import new_reclaim
 from fivespot.testing.clusterapi.core import CLUSTERS
+from support import nights
 from support.moves import as_restored
 from support.rig import in_memory, is_deleting, one_machine
 
@@ -180,6 +182,24 @@ async def test_a_new_address_lifts_the_block_only_of_a_living_name_or_of_another
     await asyncio.sleep(120)
     assert lent(rig) == ({} if kept else {"new": 9})
     assert (old.find() is None) == (deleted and not kept)
+
+
+@pytest.mark.virtual_time
+@pytest.mark.contract("D9.4")
+async def test_a_take_back_on_the_host_outlasts_a_rename_until_the_window_closes():
+    async with nights.lent() as night:
+        old = night.rig
+        await old.cluster.install(scheduledmachineset.definition())
+        async with old.cluster.manager(build, name="fleet"):
+            lab = old.of(SETS, "lab")
+            lab.add({"template": {"spec": old.get()["spec"]}, "hosts": [{"name": old.name}], "adopt": True})
+            night.host.take_back()
+            await night.until(7)
+            lab.edit(hosts=[{"name": "new"}])
+            await night.until(10)
+            assert (old.named("new").is_up, trouble(lab)) == (False, {"new": "ServerTakenBack", old.name: "MemberKept"})
+            await night.until(35)
+            assert (old.named("new").is_up, old.find()) == (True, None)
 
 
 @pytest.mark.contract("B15.4")

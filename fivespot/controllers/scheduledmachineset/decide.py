@@ -185,6 +185,8 @@ def is_kept(snapshot: Snapshot, member: Member) -> bool:
 
     A stop that blocks the server under other names (D9) also outlasts the set.
     """
+    if member.stopped_on_host:
+        return True
     if snapshot.deleting:
         return member.claimed(snapshot.now)
     return not member.stops.issubset(member.applied.stops) or member.held_until(snapshot.now) is not None

@@ -85,6 +85,7 @@ class Member(msgspec.Struct, frozen=True, kw_only=True):
     :param down: its status is current, and says that nothing is left of its machine.
     :param outdated: its Machine was made from an earlier spec.
     :param blocks_only_itself: an earlier release reported its reclaim or kill switch (B15.4).
+    :param stopped_on_host: the lending was ended on the server, which blocks that for the rest of the window (B18.9).
     """
 
     obj: Object
@@ -109,6 +110,7 @@ class Member(msgspec.Struct, frozen=True, kw_only=True):
     drain_timeout: str | None = None
     owners: object = None
     blocks_only_itself: bool = False
+    stopped_on_host: bool = False
 
     @property
     def name(self) -> str:
@@ -203,6 +205,7 @@ def read_member(obj: Object, ready_timeout: timedelta = READY_TIMEOUT) -> Member
         outdated=status.condition(ConditionType.UP_TO_DATE).is_false,
         launchable=not status.condition(ConditionType.LAUNCHABLE).is_false,
         drain_timeout=spec.get("nodeDrainTimeout"),
+        stopped_on_host=status.decided_by == Want.STOPPED_ON_HOST,
         owners=spec.get("owners"),
         blocks_only_itself=status.decided_by in (Want.KILLED, Want.RECLAIMED) and not status.raw.get("blocksServer"),
     )

@@ -213,6 +213,8 @@ def _remarks(snapshot: Snapshot, listed: list[tuple[Host, Member]], kept: list[M
         state = "belongs to another Cluster" if member.name in snapshot.hosts else "is off the list"
         if member.blocks_only_itself:
             why = "of a reclaim or kill switch from before release 0.4.0, which keeps no other name of the server down"
+        elif member.stopped_on_host:
+            why = "its server was taken back on the host, which counts under every name until the window closes"
         elif member.claimed(snapshot.now):
             why = "its reclaim, booking or kill switch protects the server under every name for as long as it lasts"
         else:
