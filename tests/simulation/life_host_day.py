@@ -27,8 +27,8 @@ _SERVERS = (Server("a.example"), Server("b.example"))
 
 
 class HostDay(LifeDay):
-    def __init__(self, seed):
-        super().__init__(seed)
+    def __init__(self, seed, *, deletions=True):
+        super().__init__(seed, deletions=deletions)
         self._chance = Random(f"hosts {seed}")
         for side, terms in self._terms.items():
             if self._chance.random() < 0.7:

@@ -280,3 +280,20 @@ async def test_a_machine_that_a_backup_brings_back_after_its_close_goes_at_once(
         rig.active(True)
         await asyncio.sleep(120)
         assert rig.status["ready"]
+
+
+@pytest.mark.virtual_time
+@pytest.mark.contract("B16.4")
+async def test_the_copy_of_a_guarded_machine_puts_no_hand_back_in_doubt():
+    async with nights.lent() as night:
+        rig = night.rig
+        backup = [as_restored(rig.child(kind)) for kind in rig.children]
+        await night.until(22)
+        for body in backup:
+            rig.api.create(body)
+            await asyncio.sleep(2)
+        await night.until(29)
+        assert (rig.present(), night.vacated, night.host.running) == ([], ("True", "ReceiptReceived"), False)
+        assert [each["reason"] for each in rig.events() if each["type"] == "Warning"] == []
+        await night.until(35)
+        assert rig.status["ready"]

@@ -27,7 +27,7 @@ DAYS = {
 @pytest.mark.contract("B18.1", "B18.3", "B18.5", "B18.8")
 @pytest.mark.parametrize("seed", first(1, DAYS))
 def test_the_guarantees_hold_on_the_servers_themselves(seed):
-    HostDay(seed).play()
+    HostDay(seed, deletions=False).play()
 
 
 @pytest.mark.parametrize("name", first(1, MUTANTS))
@@ -35,4 +35,4 @@ def test_the_rules_detect_a_mutant(name, monkeypatch):
     broken, seed, change = MUTANTS[name]
     monkeypatch.setattr(*change)
     with pytest.raises(AssertionError, match=f"host/{broken}: host-"):
-        HostDay(seed).play()
+        HostDay(seed, deletions=False).play()

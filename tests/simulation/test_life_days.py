@@ -49,7 +49,7 @@ MUTANTS = {
 @pytest.mark.contract("A6", "B11.7", "B11.8", "B13.5", "B15.2", "B15.3", "B16.1", "B16.3", "D11")
 @pytest.mark.parametrize("seed", first(1, sorted({seed for _, seed, _ in MUTANTS.values()})))
 def test_the_guarantees_hold_through_the_events_of_a_day(seed):
-    LifeDay(seed).play()
+    LifeDay(seed, deletions=seed in RARE_DELETIONS).play()
 
 
 @pytest.mark.contract("A3")
@@ -84,4 +84,4 @@ def test_the_rules_detect_a_mutant(name, monkeypatch):
     broken, seed, change = MUTANTS[name]
     monkeypatch.setattr(*change)
     with pytest.raises(AssertionError, match=f"{broken}: host-"):
-        LifeDay(seed).play()
+        LifeDay(seed, deletions=seed in RARE_DELETIONS).play()

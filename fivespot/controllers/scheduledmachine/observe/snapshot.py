@@ -286,7 +286,8 @@ class Snapshot(msgspec.Struct, frozen=True, dict=True):
     @cached_property
     def host(self) -> Host:
         """Return what is known of the server itself."""
-        return self.host_with(self.machine)
+        # B16.4: the copy of a Machine that has gone back says nothing about the server.
+        return self.host_with(None if self.machine_is_copy and self.only_restored_remains else self.machine)
 
     def host_with(self, machine: MachineView | None) -> Host:
         """Return what is known of the server given a Machine, which this run may just have created."""
