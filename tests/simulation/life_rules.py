@@ -322,7 +322,7 @@ class Member:
             due = unwanted.lasted(self.terms.grace - ROUNDING) | deadline | self.deleting
             may = (gentle | deadline | self.deleting) - self.held | taken_back
             urgent = self.own["emergency"] | self.others_stop(lending, _URGENT) | self.bookings.due(lending, ROUNDING)
-            may = (may & due | urgent) - self.frozen | self.own["kill"]
+            may = (may & due | urgent) - self.frozen.lasted(ROUNDING) | self.own["kill"]
             if lending.deleted < inf and lending.deleted not in may.lately(ROUNDING):
                 yield f"was deleted at {lending.deleted:.1f} without a cause, or too soon"
 

@@ -337,6 +337,26 @@ async def test_a_restored_machine_stays_and_goes_at_its_close(night, order):
         assert [await night.get("a", kind) for kind in night.kinds[:3]] == [None] * 3
 
 
+@pytest.mark.contract("B16.5")
+@pytest.mark.parametrize("arrives", [True, False])
+async def test_an_unwanted_restored_machine_waits_a_while_for_its_infrastructure(night, arrives):
+    async with night.system.manager():
+        await night.lend("a")
+        await night.at("00:10")
+    saved = await night.back_up_and_lose("a")
+    saved[SCHEDULED_MACHINES]["metadata"]["annotations"] = {ANNOTATION_RECLAIM: '{"now":true}'}
+    infrastructure = saved.pop(night.system.family.machine)
+    async with night.system.manager():
+        for kind, body in saved.items():
+            await night.client.create(kind, body)
+        await asyncio.sleep(50)
+        assert await night.reason("a", "Reconciling") == "WaitingForRestore"
+        if arrives:
+            await night.client.create(night.system.family.machine, infrastructure)
+        await asyncio.sleep(30 if arrives else 100)
+        assert [await night.get("a", kind) for kind in night.kinds[:3]] == [None] * 3
+
+
 @pytest.mark.contract("B16.1", "B16.3")
 @pytest.mark.parametrize("lacks", ["label", "cluster"])
 async def test_a_machine_that_cannot_be_adopted_is_never_called_back(night, lacks):

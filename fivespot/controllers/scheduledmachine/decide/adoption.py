@@ -4,16 +4,17 @@ from __future__ import annotations
 
 from datetime import timedelta
 
-from fivespot.api import Reason
+from fivespot.api import Reason, names
 from fivespot.contract import EffectiveVerdict
 from fivespot.lending.cluster_api import Known
 from fivespot.lending.controls import Want
+from fivespot.lending.status import read_instant
 from fivespot.runtime.objects import replace
 from fivespot.runtime.telemetry import EventNote
 
-from ..observe.snapshot import Snapshot
+from ..observe.snapshot import ChildRole, Snapshot
 from .common_plans import error, known_refusal, waking
-from .plan import DropFinalizer, PatchMachine, Plan
+from .plan import DeleteMachine, DropFinalizer, PatchMachine, Plan
 
 
 def with_adoption(snapshot: Snapshot, plan: Plan) -> Plan:
@@ -36,6 +37,25 @@ def with_adoption(snapshot: Snapshot, plan: Plan) -> Plan:
     step = PatchMachine(machine, adopt=True)
     # The bootstrap and infrastructure objects count as ours only in the next run, and our own patch does not cause one.
     return waking(replace(plan, steps=(step, *plan.steps)), snapshot.now + timedelta(milliseconds=100))
+
+
+def awaiting_children(snapshot: Snapshot, plan: Plan) -> Plan:
+    """B16.5: postpone the deletion of a Machine that was just restored until its two objects have arrived.
+
+    Only the Machine makes them ours. One that came after it was gone would stay, and its server would not be reset.
+    """
+    machine = snapshot.machine
+    if machine is None or plan.want is Want.KILLED or DeleteMachine not in map(type, plan.steps):
+        return plan
+    restored = machine.head.annotations.get(names.ANNOTATION_UID) not in (None, snapshot.head.uid)
+    arrived = read_instant(machine.head.creation_timestamp)
+    if not restored or arrived is None or {child.role for child in snapshot.world.children} == set(ChildRole):
+        return plan
+    until = arrived + timedelta(seconds=snapshot.timings.restore_wait)
+    if until <= snapshot.now:
+        return plan
+    message = "the Machine was restored or moved a moment ago; it is deleted once its other objects have arrived"
+    return waking(replace(plan, steps=(), reason=Reason.WAITING_FOR_RESTORE, message=message), until)
 
 
 def left_alone(snapshot: Snapshot, verdict: EffectiveVerdict, want: Want) -> Plan | None:

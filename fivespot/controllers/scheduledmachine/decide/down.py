@@ -16,7 +16,7 @@ from fivespot.runtime.telemetry import EventNote
 
 from ..observe.instants import whole_second
 from ..observe.snapshot import ChildRole, Question, Snapshot
-from .adoption import left_alone
+from .adoption import awaiting_children, left_alone
 from .common_plans import (
     ask,
     child_in,
@@ -44,6 +44,7 @@ _ORPHAN = "orphan"
 def decide_down(snapshot: Snapshot, verdict: EffectiveVerdict, want: Want) -> Plan:
     """Return the plan for a machine that should not exist, or whose ScheduledMachine is being deleted."""
     plan = while_removing(snapshot, _take_away(snapshot, verdict, want))
+    plan = awaiting_children(snapshot, plan)
     if not snapshot.head.deleting or any(isinstance(step, DropFinalizer) for step in plan.steps):
         return plan
     return overdue(snapshot, plan)
@@ -123,7 +124,7 @@ def grace_end(snapshot: Snapshot, want: Want, begun: datetime) -> datetime:
     """Return when the Machine is to be deleted, for a shutdown that began at ``begun``."""
     if not snapshot.ruling().grace:
         return begun
-    if snapshot.restored_machine is not None and snapshot.machine_is_copy:
+    if snapshot.machine_is_copy and (snapshot.restored_machine is not None or snapshot.only_restored_remains):
         # B16.4: the copy runs no jobs, and its provider may be joining a server that the owner is using.
         return begun
     deadline = snapshot.deadline
