@@ -82,6 +82,9 @@ def _while_wanted(snapshot: Snapshot, plan: Plan) -> Timeliness:
 
 def _while_leaving(snapshot: Snapshot, plan: Plan) -> Timeliness:
     """Judge the hand-back of an unwanted machine of which some object is left."""
+    if snapshot.only_restored_remains:
+        # B16.4: the server went back before, so they have no deadline. Under a pause they cannot even reach it.
+        return _ON_TIME if snapshot.paused_by_cluster_api else _with_overdue(snapshot, plan, _ON_TIME)
     found = _with_deadline(snapshot, plan, _ON_TIME)
     if snapshot.host.vacated is not None:
         # B18.8: the owner has the server. Objects that do not go are reported as a stalled deletion.
