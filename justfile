@@ -186,7 +186,7 @@ fmt:
 
 # Lock the dependencies again: hashes only, so that no package index is named
 lock *ARGS:
-    uv pip compile {{ compile }} pyproject.toml --extra tls --extra uvloop -o requirements/runtime.txt "$@"
+    uv pip compile {{ compile }} pyproject.toml --extra messages --extra tls --extra uvloop -o requirements/runtime.txt "$@"
     uv pip compile {{ compile }} pyproject.toml requirements/dev.in --all-extras -c requirements/runtime.txt -o requirements/dev.txt "$@"
     uv pip compile {{ compile }} pyproject.toml requirements/lowest.in --all-extras --resolution lowest-direct --upgrade -o requirements/lowest.txt
     uv pip compile {{ compile }} requirements/build.in -c requirements/dev.txt -o requirements/build.txt "$@"
