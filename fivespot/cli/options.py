@@ -102,6 +102,7 @@ class ManagerOptions(ProcessSettings):
     ui_port: int = 8443
     ui_cert_dir: str = ""
     ui_actions: bool = False
+    contact: str = ""
     event_loop: EventLoop
 
     @classmethod

@@ -177,6 +177,9 @@ ui:
   # A Secret with tls.crt and tls.key. Empty: a self-signed certificate.
   certSecret: ""
 
+# Whom owners can ask, such as "Platform team, extension 4711". Their page and the messages show it.
+contact: ""
+
 networkPolicy:
   enabled: true
   # Peers that may reach the metrics and the web page. Empty: none, except through `kubectl port-forward`.

@@ -219,6 +219,13 @@ def _log_format() -> Literal["json", "text"]:
     show_default=False,
     help="Directory with tls.crt and tls.key for the web UI; default a self-signed certificate.",
 )
+@click.option(
+    "--contact",
+    default="",
+    metavar="TEXT",
+    show_default=False,
+    help="Whom owners can ask, such as a name and a phone number; shown on their page and in messages.",
+)
 @click.option("-v", "--verbose", count=True, show_default=False, help="Log debug messages.")
 @click.option(
     "--log-format",

@@ -67,3 +67,4 @@ prometheus:
       headers: {X-Scope-OrgID: team-a|shared}
       parameters: {dedup: "true", extra_label: [team=a, "site=b c"]}
       egress: {to: [{ipBlock: {cidr: 192.0.2.90/32}}], ports: [{port: 9090}]}
+contact: "Platform team: extension 4711"

@@ -75,6 +75,9 @@
 - --ui-cert-dir=/etc/fivespot/ui-tls
 {{- end }}
 {{- end }}
+{{- with and (or $manager.ui $manager.messages) $values.contact }}
+- {{ printf "--contact=%s" . | quote }}
+{{- end }}
 {{- /* extraArgs may choose controllers or a Lease, so the fleet has its own. A dry run holds for the whole release. */}}
 {{- if and $manager.fleet (has "--dry-run" ($values.extraArgs | default list)) }}
 - --dry-run
