@@ -13,6 +13,7 @@ _TOOL_INSTALLERS: Final = {"pipx_metadata.json": "pipx install --force", "uv-rec
 """The file that an installer of tools leaves in an environment, and its command to install the tool again."""
 _MODULE_OF_EXTRA: Final = {
     "demo": "cel_expr_python",
+    "messages": "apprise",
     "otel": "opentelemetry",
     "plot": "matplotlib",
     "testing": "pytest_asyncio",

@@ -10,6 +10,7 @@ from collections.abc import Sequence
 from datetime import timedelta
 from typing import Final
 
+from fivespot.controllers.messages.settings import DOMAIN
 from fivespot.providers.settings import DNS_LABEL_PATTERN
 from fivespot.runtime.errors import ConfigError
 
@@ -84,3 +85,12 @@ def api_version(text: str | None, flag: str = "") -> str | None:
     if _API_VERSION.fullmatch(version) is None:
         raise ConfigError(f"CAPI_MACHINE_API_VERSION: {text!r} is no API version such as v1beta2")
     return version
+
+
+def mail_domains(texts: Sequence[str], flag: str) -> tuple[str, ...]:
+    """Read domains of mail addresses, in lower case. :raises ConfigError: one is a pattern or an address."""
+    domains = tuple(word.lower() for word in words(texts))
+    for domain in domains:
+        if not re.fullmatch(DOMAIN, domain):
+            raise ConfigError(f"{flag}: {domain!r} is not a domain such as example.com; list each subdomain by itself")
+    return domains

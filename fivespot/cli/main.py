@@ -38,6 +38,7 @@ _SECTIONS = {
     "Set-up": {
         "demo": "Watch machines come and go, on this computer alone.",
         "doctor": "Check an installation, and say what to do about each fault.",
+        "test-message": "Send a test message to each destination of the messages.",
         "hosts": "Write the hosts of a ScheduledMachineSet from a CSV file.",
         "migrate": "Convert schedules of 5-Spot, kube-green or kube-downscaler.",
         "exchanges": "List the exchange calendars that come with fivespot.",

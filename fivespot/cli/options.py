@@ -9,6 +9,8 @@ from typing import TYPE_CHECKING, Any, ClassVar, Literal, TypeVar
 
 from fivespot.api.names import CAPACITY_GROUPS
 from fivespot.cli.exchanges import read_catalog
+from fivespot.controllers.messages.settings import CONTROLLER as MESSAGES
+from fivespot.controllers.messages.settings import MessageSettings
 from fivespot.controllers.scheduledmachine import ActivationLimits, MachineSettings
 from fivespot.providers.registry import SHIPPED
 from fivespot.providers.sdk import Provider
@@ -17,9 +19,11 @@ from fivespot.runtime import ConfigError
 from fivespot.runtime.manager.entrypoint import EventLoop
 from fivespot.settings import ProcessSettings, lease_name
 
+from .extras import require_modules
 from .flag_values import words
 from .prometheus_options import prometheus_endpoints
 from .provider_loader import load_providers
+from .zones import read_zone
 
 if TYPE_CHECKING:
     from _typeshed import DataclassInstance
@@ -42,7 +46,7 @@ def controllers(texts: Sequence[str], *, alone: bool = True) -> tuple[str, ...]:
     :raises ConfigError: a kind is unknown.
     """
     chosen = sorted(set(words(texts))) or (list(CONTROLLERS) if alone else [])
-    known = sorted((*CONTROLLERS, *FLEET_CONTROLLERS))
+    known = sorted((*CONTROLLERS, *FLEET_CONTROLLERS, MESSAGES))
     if "all" in chosen:
         return tuple(name for name in known if name in CONTROLLERS or name in chosen)
     for name in chosen:
@@ -87,6 +91,7 @@ class ManagerOptions(ProcessSettings):
     providers: tuple[Provider[Any], ...] = ()
     provider_settings: ProviderSettings = field(default_factory=ProviderSettings)
     machine_settings: MachineSettings = field(default_factory=MachineSettings)
+    message_settings: MessageSettings = field(default_factory=MessageSettings)
     namespaces: tuple[str, ...] | None
     kubeconfig: str | None
     context: str | None
@@ -135,6 +140,7 @@ class ManagerOptions(ProcessSettings):
                 activations=_take(ActivationLimits, given),
                 workload_namespaces=frozenset(given.pop("workload_namespaces")),
             ),
+            message_settings=_message_settings(given, names),
             namespaces=given.pop("namespaces") or None,
             lease_name=lease_name(given.pop("lease_name"), names),
             **given,
@@ -151,6 +157,21 @@ class ManagerOptions(ProcessSettings):
 def _take(settings: type[_Settings], given: dict[str, Any], **made: object) -> _Settings:
     """Make settings, moving out of ``given`` the flag of each field that is not in ``made``."""
     return settings(**{each.name: given.pop(each.name) for each in fields(settings) if each.name not in made}, **made)
+
+
+def _message_settings(given: dict[str, Any], running: Sequence[str]) -> MessageSettings:
+    settings = _take(MessageSettings, given)
+    if MESSAGES not in running:
+        if settings != MessageSettings():
+            raise ConfigError(f"--owner-domains and the flags --message-* need --controllers={MESSAGES}")
+        return settings
+    if len(running) > 1:
+        raise ConfigError(f"--controllers: {MESSAGES} has to outlive the other controllers; run it by itself")
+    if given["dry_run"]:
+        raise ConfigError(f"--controllers={MESSAGES} has no dry run; use `fivespot test-message` to try it")
+    read_zone(settings.message_timezone, "--message-timezone")
+    require_modules("apprise", extra="messages")
+    return settings
 
 
 def _check_together(given: Mapping[str, Any], chosen: Sequence[str]) -> None:

@@ -13,6 +13,7 @@ import structlog
 
 from fivespot import __version__
 from fivespot.api import names
+from fivespot.controllers.messages.settings import CONTROLLER as MESSAGES
 from fivespot.controllers.scheduledmachine import PolicyCheck, Restrictions, build
 from fivespot.providers.registry import SHIPPED, shipped_controller
 from fivespot.providers.sdk import build_controller
@@ -117,6 +118,8 @@ def assemble(
         # Outside a pod nothing promises that the host's name is ours alone.
         identity=f"{socket.gethostname()}_{int(rng.random() * 2**48):012x}",
     )
+    if MESSAGES in options.controllers and settings.election is not None:
+        settings = replace(settings, election=replace(settings.election, create_by_name=True))
     manager = manager_on(
         connection,
         name=FIELD_MANAGER,
@@ -137,7 +140,10 @@ def assemble(
     metrics.info("fivespot_tzdata_info", "The time zone data in use.", release=TZDATA_RELEASE)
     restrictions = _administrators_restrictions(options, manager) if admission_policies(options.controllers) else None
     for name in options.controllers:
-        manager.add(controller_factory(name, options, restrictions))
+        if name == MESSAGES:
+            _add_messages(manager, options)
+        else:
+            manager.add(controller_factory(name, options, restrictions))
     for provider in options.providers:
         manager.add(partial(build_controller, provider))
     if options.machine_settings.workload_namespaces:
@@ -147,6 +153,15 @@ def assemble(
 
         add_ui(manager, options, connection)
     return manager
+
+
+def _add_messages(manager: Manager, options: ManagerOptions) -> None:
+    from fivespot.controllers.messages import controller, delivery  # noqa: PLC0415 - the library is an extra
+
+    sender = delivery.AppriseSender()
+    controller.add_messages(
+        manager, options.message_settings, sender, namespace=options.lease_namespace, contact=options.contact
+    )
 
 
 def _add_workload_access(manager: Manager, options: ManagerOptions) -> None:

@@ -177,6 +177,17 @@ ui:
   # A Secret with tls.crt and tls.key. Empty: a self-signed certificate.
   certSecret: ""
 
+# A Deployment that tells operators and owners of servers that are not back; see docs/operate/messages.md.
+messages:
+  # A Secret with one apprise URL in each key. The key `owners` is the mail server for owners. Empty: no messages.
+  secret: ""
+  # Owners whose login is a mail address in exactly one of these domains are told of their own servers.
+  ownerDomains: []
+  # Of the times in messages, such as Europe/Berlin. Empty: UTC.
+  timezone: ""
+  # The NetworkPolicy rules that lead to the destinations. Empty: ports 25, 443, 465 and 587 of any address.
+  egress: []
+
 # Whom owners can ask, such as "Platform team, extension 4711". Their page and the messages show it.
 contact: ""
 

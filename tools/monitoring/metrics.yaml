@@ -122,6 +122,17 @@ Fleet:
         summary: The deletion of a ScheduledMachine is overdue.
         description: A deletion outlasted its time limit within the last hour. A machine may be left behind.
 
+  - name: fivespot_messages_total
+    type: counter
+    labels: [destination, result]
+    meaning: Attempts to send a [message](operate/messages.md), by the key of the Secret; `sent` or `failed`.
+
+  - name: fivespot_message_destination_failing
+    type: gauge
+    labels: [destination]
+    leader: true
+    meaning: Whether a destination of messages [is unusable or has failed](operate/messages.md#when-a-destination-fails).
+
   - name: fivespot_stopped
     type: gauge
     meaning: Whether an administrator has [stopped everything](operate/operations.md#limits-and-the-stop).

@@ -69,6 +69,7 @@ def outdated() -> Iterator[tuple[Path, str | None]]:
     """
     yield from _differences(_copies(), _FILES.rglob("*.*"))
     yield from _differences(_default_layout(), ())
+    yield from _differences(_messages(), ())
     for layout in LAYOUTS:
         present = (path for path in (MANIFESTS / layout).iterdir() if path.name != "values.yaml")
         yield from _differences(_layout(layout), present)
@@ -107,6 +108,16 @@ def _default_layout() -> dict[Path, str]:
     return {
         MANIFESTS / "users" / "user-roles.yaml": _dump(rendered["user-roles"]),
         MANIFESTS / "manager" / "fleet.yaml": _dump(fleet),
+    }
+
+
+def _messages() -> dict[Path, str]:
+    """Render what ``messages.secret`` adds to a release, as an addition to the layouts for a whole cluster."""
+    bodies = (body for bodies in render({"messages": {"secret": "5spot-messages"}}).values() for body in bodies)
+    added = (body for body in bodies if body["metadata"]["name"].removeprefix("5spot-").startswith("messages"))
+    return {
+        MANIFESTS / "messages" / "messages.yaml": _dump(added),
+        MANIFESTS / "messages" / "kustomization.yaml": _kustomization(["messages.yaml"]),
     }
 
 

@@ -16,6 +16,7 @@ from fivespot import settings
 from fivespot.api.names import CAPACITY_GROUPS
 from fivespot.cli import flag_values
 from fivespot.cli.extras import require_unix
+from fivespot.controllers.messages.settings import MessageSettings
 from fivespot.providers.settings import ProviderSettings
 from fivespot.settings import Setting
 
@@ -73,7 +74,7 @@ def _log_format() -> Literal["json", "text"]:
     multiple=True,
     metavar="KIND,...",
     help="Kinds to reconcile, in lower case, or all; default all, or none with --provider. "
-    "These run only where they are named: scheduledcapacity, scheduledmachineset.",
+    "These run only where they are named: scheduledcapacity, scheduledmachineset, and by itself messages.",
 )
 @provider_option(help="A provider of your own, such as my_package:WEEKS; may be given several times.")
 @_list("--namespaces", "NAME", flag_values.namespaces, help="Namespaces to watch; default all.")
@@ -225,6 +226,28 @@ def _log_format() -> Literal["json", "text"]:
     metavar="TEXT",
     show_default=False,
     help="Whom owners can ask, such as a name and a phone number; shown on their page and in messages.",
+)
+@click.option(
+    "--message-destinations",
+    default=MessageSettings().message_destinations,
+    metavar="DIR",
+    help="For --controllers=messages: a directory with one apprise URL in each file. "
+    "The file owners names the mail server for owners; all others lead to the operators.",
+)
+@click.option(
+    "--message-state",
+    default=MessageSettings().message_state,
+    metavar="NAME",
+    help="The ConfigMap that records what was sent, in the namespace of the Lease.",
+)
+@click.option(
+    "--message-timezone", default=MessageSettings().message_timezone, metavar="ZONE", help="Of the times in messages."
+)
+@_list(
+    "--owner-domains",
+    "DOMAIN",
+    flag_values.mail_domains,
+    help="Owners whose login is a mail address in one of these domains get messages; default none.",
 )
 @click.option("-v", "--verbose", count=True, show_default=False, help="Log debug messages.")
 @click.option(

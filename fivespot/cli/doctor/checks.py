@@ -20,6 +20,7 @@ from .installation import Installation
 from .keys import check_keys
 from .leaders import check_clock, check_manager
 from .leftovers import check_finalizers, check_orphans
+from .messages import check_messages
 from .takeover import check_surplus, check_takeover
 
 _CHECKS: Final[dict[str, Callable[[Installation, CheckResult], Awaitable[None]]]] = {
@@ -32,6 +33,7 @@ _CHECKS: Final[dict[str, Callable[[Installation, CheckResult], Awaitable[None]]]
     "surplus": check_surplus,
     "policies": check_policies,
     "clock": check_clock,
+    "messages": check_messages,
     "providers": check_providers,
     "keys": check_keys,
     "machines": check_machines,
@@ -44,6 +46,7 @@ _NOT_EMBEDDED: Final = {
     "takeover": "the embedded API server runs no Deployments",
     "manager": "the embedded API server runs no Deployments",
     "namespaces": "the embedded API server runs no Deployments",
+    "messages": "the embedded API server runs no Deployments",
     "rights": "the embedded API server has no RBAC",
     "surplus": "the embedded API server has no RBAC",
     "policies": "the embedded API server has no admission policies",

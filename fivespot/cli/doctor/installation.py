@@ -17,6 +17,8 @@ from fivespot.api.scheduledcapacity import SCHEDULED_CAPACITIES
 from fivespot.cli.cluster.kinds import INSTALL
 from fivespot.cli.cluster.session import Session
 from fivespot.cli.options import CONTROLLERS, FLEET_CONTROLLERS, MACHINE_CONTROLLER
+from fivespot.controllers.messages.settings import CONTROLLER as MESSAGES
+from fivespot.controllers.messages.settings import MessageSettings
 from fivespot.controllers.policies import POLICIES, named_users
 from fivespot.controllers.scheduledmachine import kinds_of
 from fivespot.controllers.scheduledmachineset import SETS
@@ -50,6 +52,7 @@ class DeployedManager:
     version: str = ""
     dry_run: bool = False
     workload_namespaces: tuple[str, ...] = ()
+    message_state: str = MessageSettings().message_state
 
     @property
     def lease_key(self) -> Key | None:
@@ -107,6 +110,7 @@ def read_deployment(obj: Object) -> DeployedManager | None:
         version=tag[1] if (tag := _RELEASE_TAG.search(text_at(container, "image"))) else "",
         dry_run="--dry-run" in words,
         workload_namespaces=values("--workload-namespaces"),
+        message_state="".join(values("--message-state")[-1:]) or MessageSettings().message_state,
     )
 
 
@@ -146,9 +150,12 @@ class Installation:
 
     async def managers(self) -> list[DeployedManager]:
         """Find the managers. If no Deployment is visible, one with the shipped settings is assumed."""
-        unknown = set(await self.unknown_managers())
-        found = [manager for manager in await self._labelled() if manager not in unknown]
+        found = [manager for manager in await self._installed() if MESSAGES not in manager.controllers]
         return found or [DeployedManager(self._account, namespaces=(self.namespace,) if self.namespace else ())]
+
+    async def messengers(self) -> list[DeployedManager]:
+        """Find the Deployments that send messages. They reconcile nothing, so they do not count as managers."""
+        return [manager for manager in await self._installed() if MESSAGES in manager.controllers]
 
     async def foreign_kinds(self) -> tuple[Resource, ...]:
         """Return ScheduledCapacity where it is left to 5-Spot: as the chart tells it, and no manager runs it."""
@@ -171,11 +178,18 @@ class Installation:
         """Find the Deployments that have only their label to show, which any tenant can set."""
         elsewhere = [each for each in await self._labelled() if each.account.namespace != self._account.namespace]
         installed = await self._installed_users() if elsewhere else set()
-        return [each for each in elsewhere if user_of(each.account) not in installed]
+        unnamed = [each for each in elsewhere if user_of(each.account) not in installed]
+        # In a release for some namespaces, nothing cluster-wide names the account of the messages.
+        releases = {each.account.namespace for each in elsewhere if each not in unnamed}
+        return [each for each in unnamed if not (MESSAGES in each.controllers and each.account.namespace in releases)]
 
     @property
     def _account(self) -> Key:
         return Key(*self.account.split("/")) if self.account else _DEFAULT_ACCOUNT
+
+    async def _installed(self) -> list[DeployedManager]:
+        unknown = set(await self.unknown_managers())
+        return [manager for manager in await self._labelled() if manager not in unknown]
 
     async def _labelled(self) -> list[DeployedManager]:
         list_ours = partial(self.session.snapshot.list, _DEPLOYMENTS, selector=_OURS)

@@ -45,6 +45,7 @@ class ElectionSettings:
     :param identity: ``holderIdentity``; unique among the candidates.
     :param annotation: name of the annotation on the Lease that lists the holder's reconcilers.
     :param members: the reconcilers of this process.
+    :param create_by_name: create a missing Lease with a PUT, so that a role can limit ``create`` to its name.
     """
 
     namespace: str
@@ -53,6 +54,7 @@ class ElectionSettings:
     annotation: str
     members: tuple[str, ...] = ()
     timings: ElectionTimings = field(default_factory=ElectionTimings)
+    create_by_name: bool = field(default=False, kw_only=True)
 
     @property
     def key(self) -> Key:
@@ -183,7 +185,7 @@ class Candidacy:
             now=now,
         )
         self.candidate.sent(rfc3339_micro(now), self._boottime())
-        if lease is None:
+        if lease is None and not settings.create_by_name:
             obj = await self._client.create(LEASES, body, namespace=settings.namespace)
         else:
             obj = await self._client.replace(LEASES, body)

@@ -68,3 +68,8 @@ prometheus:
       parameters: {dedup: "true", extra_label: [team=a, "site=b c"]}
       egress: {to: [{ipBlock: {cidr: 192.0.2.90/32}}], ports: [{port: 9090}]}
 contact: "Platform team: extension 4711"
+messages:
+  secret: destinations
+  ownerDomains: [example.com, lab.example.com]
+  timezone: Europe/Berlin
+  egress: [{to: [{ipBlock: {cidr: 192.0.2.25/32}}], ports: [{port: 2525}]}]

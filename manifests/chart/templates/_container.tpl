@@ -10,7 +10,7 @@
 {{- end }}
 {{- if eq $values.layout "provider" }}
 - --provider={{ $values.provider.object }}
-{{- else if or (eq $values.layout "split") $values.providers $manager.fleet }}
+{{- else if or (eq $values.layout "split") $values.providers $manager.fleet $manager.messages }}
 - --controllers={{ join "," $manager.controllers }}
 {{- end }}
 {{- with $manager.namespaces }}
@@ -75,6 +75,16 @@
 - --ui-cert-dir=/etc/fivespot/ui-tls
 {{- end }}
 {{- end }}
+{{- if $manager.messages }}
+- --message-destinations=/etc/fivespot/messages
+- --message-state={{ $manager.name }}
+{{- with $values.messages.timezone }}
+- --message-timezone={{ . }}
+{{- end }}
+{{- with $values.messages.ownerDomains }}
+- --owner-domains={{ join "," . }}
+{{- end }}
+{{- end }}
 {{- with and (or $manager.ui $manager.messages) $values.contact }}
 - {{ printf "--contact=%s" . | quote }}
 {{- end }}
@@ -82,7 +92,7 @@
 {{- if and $manager.fleet (has "--dry-run" ($values.extraArgs | default list)) }}
 - --dry-run
 {{- end }}
-{{- range $manager.fleet | ternary $fleet.extraArgs $values.extraArgs }}
+{{- range $manager.fleet | ternary $fleet.extraArgs ($manager.messages | ternary list $values.extraArgs) }}
 - {{ quote . }}
 {{- end }}
 {{- end }}
@@ -130,6 +140,10 @@ metrics-tls: {secret: {secretName: {{ quote . }}}}
 {{- end }}
 {{- with and $manager.ui $values.ui.certSecret }}
 ui-tls: {secret: {secretName: {{ quote . }}}}
+{{- end }}
+{{- if $manager.messages }}
+{{- /* Without the Secret the Pod still starts, and reports that it is missing. */}}
+messages: {secret: {secretName: {{ quote $values.messages.secret }}, optional: true}}
 {{- end }}
 {{- if $manager.exchangeData }}
 exchange-data: {configMap: {name: {{ $values.namePrefix }}-exchange-data}}

@@ -94,6 +94,7 @@ that it has no flag, file or right that it does not use.
     "primary" $primary
     "machines" $machines
     "fleet" (eq $role "fleet")
+    "messages" false
     "ui" $ui
     "exchangeData" (and (ne $role "fleet") (or $ui (without $controllers "scheduledmachine")) (not (empty $.Values.exchangeData)))
     "calendarNamespaces" $calendars
@@ -101,6 +102,9 @@ that it has no flag, file or right that it does not use.
     "secureMetrics" (and (not $.Values.namespaces) (ne (toString $.Values.metrics.secure) "false"))) }}
 {{- end }}
 {{- end }}
+{{- end }}
+{{- with include "fivespot.messenger" (list . $managers) }}
+  {{- $managers = append $managers (fromJson .) }}
 {{- end }}
 {{- toJson $managers }}
 {{- end }}

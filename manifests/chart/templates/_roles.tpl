@@ -17,12 +17,15 @@
 {{- $values := $root.Values }}
 {{- $manager := last . }}
 {{- $roles := dict "runtime" (include "fivespot.rules" (list $root "runtime") | fromJsonArray) }}
-{{- range $manager.controllers }}
+{{- range without $manager.controllers "messages" }}
   {{- $name := printf "%s-controller" . }}
   {{- $_ := set $roles $name (include "fivespot.rules" (list $root $name) | fromJsonArray) }}
 {{- end }}
 {{- if eq $values.layout "provider" }}
   {{- $roles = dict "provider" (include "fivespot.providerRules" $values.provider | fromYamlArray) }}
+{{- end }}
+{{- if $manager.messages }}
+  {{- $roles = dict "messages" (include "fivespot.messageRules" . | fromYamlArray) }}
 {{- end }}
 {{- with and $manager.fleet (include "fivespot.capacityRules" ($values.fleet | default dict) | fromYamlArray) }}
   {{- $_ := set $roles "capacity-targets" . }}
@@ -31,7 +34,8 @@
   {{- $_ := set $roles "ui" (fromYamlArray "[{apiGroups: [events.k8s.io], resources: [events], verbs: [list, watch]}, {apiGroups: [5spot.finos.org], resources: [scheduledcapacities], verbs: [list, watch]}]") }}
 {{- end }}
 {{- if or $manager.secureMetrics $manager.ui }}
-  {{- $_ := set $roles "metrics-auth" (include "fivespot.rules" (list $root "metrics-auth") | fromJsonArray) }}
+  {{- /* The messages have a copy, so that their plain manifests can be added to an installation without changing it. */}}
+  {{- $_ := set $roles (ternary "messages-metrics-auth" "metrics-auth" $manager.messages) (include "fivespot.rules" (list $root "metrics-auth") | fromJsonArray) }}
 {{- end }}
 {{- if and $manager.primary $values.rbac.extraRules }}
   {{- $_ := set $roles "extra-rules" $values.rbac.extraRules }}

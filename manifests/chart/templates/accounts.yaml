@@ -12,8 +12,11 @@ kind: ServiceAccount
   {{- /* An administrator's stop is recorded in events about the Lease. */}}
   {{- $rules = append $rules (fromYaml "{apiGroups: [events.k8s.io], resources: [events], verbs: [create, patch]}") }}
 {{- end }}
+{{- if .messages }}
+  {{- $rules = include "fivespot.messageStateRules" . | fromYamlArray }}
+{{- end }}
 {{- include "fivespot.grant" (dict
-  "name" (printf "%s-election" .lease)
+  "name" (.messages | ternary (printf "%s-state" .name) (printf "%s-election" .lease))
   "namespace" $.Release.Namespace
   "rules" $rules
   "accounts" (list (printf "%s:%s" $.Release.Namespace .account))) }}

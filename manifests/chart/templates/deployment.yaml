@@ -52,6 +52,11 @@ spec:
             {{- include "fivespot.args" (list $values $manager) | nindent 12 }}
           env:
             {{- include "fivespot.env" $values | nindent 12 }}
+            {{- if and .messages $values.trustedCA.configMap }}
+            {{- /* Webhooks are called with the requests library, which does not read SSL_CERT_FILE. */}}
+            - name: REQUESTS_CA_BUNDLE
+              value: /etc/fivespot/trusted-ca/{{ $values.trustedCA.key }}
+            {{- end }}
           ports:
             - name: metrics
               containerPort: 8080

@@ -25,8 +25,8 @@ spec:
       {{- end }}
       tlsConfig:
         {{- with $.Values.metrics.certSecret }}
-        {{- /* A certificate from before the fleet's Service existed does not name it. */}}
-        serverName: {{ $manager.fleet | ternary (first $managers).service $manager.service }}.{{ $.Release.Namespace }}.svc
+        {{- /* A certificate from before the Services of the fleet and the messages existed does not name them. */}}
+        serverName: {{ or $manager.fleet $manager.messages | ternary (first $managers).service $manager.service }}.{{ $.Release.Namespace }}.svc
         ca:
           secret: {name: {{ quote . }}, key: ca.crt}
         {{- else }}

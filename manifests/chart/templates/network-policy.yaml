@@ -55,6 +55,10 @@ spec:
     {{- $usual := dict "ports" (list (dict "port" 443) (dict "port" 6443)) }}
     {{- $.Values.workloadAccess.egress | default $usual | list | toYaml | nindent 4 }}
     {{- end }}
+    {{- if .messages }}
+    {{- $usual := fromYamlArray "[{ports: [{port: 25}, {port: 443}, {port: 465}, {port: 587}]}]" }}
+    {{- $.Values.messages.egress | default $usual | toYaml | nindent 4 }}
+    {{- end }}
     {{- with $values.extraEgress }}
     {{- toYaml . | nindent 4 }}
     {{- end }}

@@ -21,6 +21,13 @@
 {{- if and .rbac.enumerated (not (contains "name: 5spot-scheduledmachine-controller" .rbac.enumerated)) }}
   {{- fail "rbac.enumerated: must be the output of `fivespot rbac`; pass the file with --set-file" }}
 {{- end }}
+{{- range $name, $value := .messages }}
+  {{- if and $value (has $.Values.layout (list "provider" "agent")) }}
+    {{- fail (printf "messages.%s: has no effect with `layout: %s`; set it in the main installation" $name $.Values.layout) }}
+  {{- else if and $value (not $.Values.messages.secret) }}
+    {{- fail (printf "messages.%s: messages are off; name the Secret with their destinations in messages.secret" $name) }}
+  {{- end }}
+{{- end }}
 {{- $accounts := list }}
 {{- range include "fivespot.managers" $ | fromJsonArray }}
   {{- if has .account $accounts }}

@@ -1,0 +1,6 @@
+"""Tells operators and owners about servers that are not back (contract G).
+
+``servers``, ``ledger``, ``cases``, ``owed`` and ``wording`` are pure, and build on each other in that order.
+``controller`` runs them, and ``delivery`` alone imports the library that sends. Every manager reads ``settings``, so
+this file imports nothing.
+"""

@@ -1,0 +1,161 @@
+"""Brings the ledger up to date with the ScheduledMachines: opens, follows and closes cases. Pure.
+
+The verdicts are those of :mod:`fivespot.lending.health`. This module only compares them with what was true before.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterator
+from datetime import datetime, timedelta
+from typing import Final
+
+from msgspec.structs import replace
+
+from fivespot.lending.health import Health, Problem, State
+from fivespot.lending.owner_words import return_problem
+
+from .ledger import ENDINGS, Booking, Case, Ledger, News
+from .servers import Fleet, LentServer
+
+_GIVE_UP_AFTER: Final = timedelta(days=3)
+"""For an ending or a lost booking that cannot be delivered. It outlasts a mail server that is away for a weekend."""
+_DETAIL_LENGTH: Final = 240
+
+
+def updated(ledger: Ledger, fleet: Fleet, operators: Collection[str], now: datetime) -> Ledger:
+    """Return the ledger as it stands at an instant.
+
+    :param operators: the names of the operators' destinations.
+    """
+    watched = [case for case in ledger.cases if fleet.watches(case.namespace)]
+    current = [case for case in watched if fleet.is_current(case.namespace)]
+    servers = [server for server in fleet.servers.values() if fleet.is_current(server.key.namespace)]
+    cases = [
+        *(_while_stale(case, now) for case in watched if not fleet.is_current(case.namespace)),
+        *_problem_cases([case for case in current if case.booking is None], servers, now),
+        *_booking_cases(current, servers, fleet, now),
+    ]
+    cases = [_without_former_recipients(case, operators) for case in cases]
+    return Ledger(
+        cases=tuple(sorted((case for case in cases if not _is_closed(case, now)), key=lambda case: case.id)),
+        rested_at={recipient: instant for recipient, instant in ledger.rested_at.items() if instant > now},
+    )
+
+
+def _with_news(case: Case, news: News | None, now: datetime) -> Case:
+    return case if case.news is news else replace(case, news=news, since=now)
+
+
+def _while_stale(case: Case, now: datetime) -> Case:
+    """Keep a problem while the watch is broken, and hold back an ending, which may no longer be true."""
+    return _with_news(case, None, now) if case.news in ENDINGS else case
+
+
+def _problem_cases(known: list[Case], servers: list[LentServer], now: datetime) -> Iterator[Case]:
+    unseen = {case.key: case for case in known}
+    for server in servers:
+        case = unseen.pop(server.key, None)
+        health = server.health_at(now)
+        problem = return_problem(health)
+        if problem is not None:
+            yield _with_problem(case, server, health, problem, now)
+        elif case is not None:
+            yield replace(_with_news(case, _ending(case, server, health), now), mailboxes=server.mailboxes)
+    for case in unseen.values():
+        yield _with_news(case, News.DELETED, now)
+
+
+def _with_problem(case: Case | None, server: LentServer, health: Health, problem: Problem, now: datetime) -> Case:
+    news = News(problem.code)
+    due = health.deadline.gone_by
+    if news is News.LATE and (due is None or due > now):
+        # A shutdown without a deadline, or a booking that status does not know of, is late since the problem began.
+        due = problem.since
+    return Case(
+        namespace=server.key.namespace,
+        name=server.key.name,
+        uid=server.uid,
+        news=news,
+        since=case.since if case is not None and case.news is news else now,
+        address=server.address,
+        owners=server.owners,
+        mailboxes=server.mailboxes,
+        problem=news,
+        due=due,
+        detail=_shortened(problem.message),
+        status_checksum=server.status_checksum,
+        told=case.told if case is not None else {},
+    )
+
+
+def _shortened(message: str) -> str:
+    if len(message) <= _DETAIL_LENGTH:
+        return message
+    return f"{message[:_DETAIL_LENGTH].rsplit(' ', 1)[0]} …"
+
+
+def _ending(case: Case, server: LentServer, health: Health) -> News | None:
+    """Return how a problem has ended that the server no longer has; None while that is not known."""
+    # Under a dead controller a missed booking expires, and the problem with it, although nothing has happened.
+    if server.status_checksum == case.status_checksum or not health.current:
+        return None
+    if health.state is State.UP and health.wanted:
+        return News.RISK_OVER if case.problem is News.AT_RISK else News.LENT_AGAIN
+    if health.back:
+        # An object that was created anew under the same name knows nothing of the hand-back that went wrong.
+        return News.BACK if server.uid == case.uid else News.DELETED
+    return None
+
+
+def _booking_cases(known: list[Case], servers: list[LentServer], fleet: Fleet, now: datetime) -> Iterator[Case]:
+    unseen = {case.id: case for case in known if case.booking is not None}
+    booked: set[tuple[str, str, str]] = set()
+    for server in servers:
+        namespace, name = server.key
+        for annotation, (reclaim, mailbox) in server.bookings.items():
+            before = unseen.pop((namespace, name, annotation), None)
+            if server.identity is not None:
+                booked.update((namespace, annotation, value) for value in server.identity.keys)
+            yield Case(
+                namespace=namespace,
+                name=name,
+                uid=server.uid,
+                news=None,
+                since=before.since if before is not None else now,
+                address=server.address,
+                mailboxes=(mailbox,),
+                booking=Booking(annotation, server.identity, reclaim.start, reclaim.until),
+            )
+    for case in unseen.values():
+        if _is_lost(case, fleet, booked):
+            yield _with_news(case, News.BOOKING_LOST, now)
+
+
+def _is_lost(case: Case, fleet: Fleet, booked: Collection[tuple[str, str, str]]) -> bool:
+    """Whether a booking that is no longer there went with its object, and was neither undone nor made again.
+
+    :param booked: the namespace, the annotation and each index value of the server, for all bookings that stand.
+    """
+    booking = case.booking
+    assert booking is not None
+    last_version = fleet.just_deleted.get(case.uid) or fleet.servers.get(case.key)
+    if last_version is not None and last_version.uid == case.uid and booking.annotation not in last_version.bookings:
+        return False
+    same_server = booking.server.searches if booking.server is not None else ()
+    return not any((case.namespace, booking.annotation, value) in booked for value in same_server)
+
+
+def _without_former_recipients(case: Case, operators: Collection[str]) -> Case:
+    # A Secret that is being replaced has no keys for a moment, and its recipients still await their endings.
+    if not case.told or not operators:
+        return case
+    told = {name: news for name, news in case.told.items() if name in operators or name in case.mailboxes}
+    return replace(case, told=told)
+
+
+def _is_closed(case: Case, now: datetime) -> bool:
+    given_up = now - case.since > _GIVE_UP_AFTER
+    if case.booking is not None:
+        expired = case.booking.until is not None and case.booking.until <= now
+        return expired or (case.news is News.BOOKING_LOST and (bool(case.told) or given_up))
+    return case.news in ENDINGS and (not case.told or given_up)

@@ -1,0 +1,166 @@
+"""Runs the messages: one task keeps the ledger up to date, and one for each destination sends what is owed there.
+
+A message is about many objects at once, and mostly becomes due by the clock. So this looks at the whole cache every few
+seconds, where other controllers have a queue of keys.
+"""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import Iterator
+from contextlib import closing
+from dataclasses import dataclass, field
+from typing import Final
+
+import structlog
+
+from fivespot.runtime import Key, Manager, ManagerContext
+from fivespot.schedule import load_zone
+
+from .cases import updated
+from .destinations import OWNERS, Destination, Sender, read_destinations, send_in_time
+from .ledger import Ledger, Report
+from .owed import Owed, after_delivery, owed_to_operators, owed_to_owners
+from .retries import Retries
+from .settings import CONTROLLER, MessageSettings
+from .store import Store
+from .watch import FleetWatch
+from .wording import Wording
+
+_LOOK_SECONDS: Final = 5.0
+_PAUSE_AFTER_FAILURE: Final = 0.5
+"""A mail server that is down refuses at once, and may be owed thousands of mails."""
+
+_log = structlog.get_logger(__name__)
+
+
+def add_messages(manager: Manager, settings: MessageSettings, sender: Sender, *, namespace: str, contact: str) -> None:
+    """Have a manager send messages while it leads.
+
+    :param namespace: that of the ConfigMap.
+    """
+    wording = Wording(load_zone(settings.message_timezone), contact)
+    messenger = _Messenger(manager.context, settings, sender, wording, Key(namespace, settings.message_state))
+    manager.add_runnable(CONTROLLER, messenger.run, leader_only=True)
+
+
+@dataclass(slots=True)
+class _Lane:
+    """A destination with its failures.
+
+    :param unusable: what is wrong with its URL.
+    """
+
+    destination: Destination
+    unusable: str
+    retries: Retries = field(default_factory=Retries)
+
+
+class _Messenger:
+    def __init__(
+        self, context: ManagerContext, settings: MessageSettings, sender: Sender, wording: Wording, state: Key
+    ) -> None:
+        self._context = context
+        self._clock = context.clock
+        self._settings = settings
+        self._sender = sender
+        self._wording = wording
+        self._store = Store(context.client, state)
+        self._saving = asyncio.Lock()
+        self._ledger = Ledger()
+        self._lanes: dict[str, _Lane] = {}
+        self._watch_error = ""
+        self._unmailed_servers = 0
+        self._attempts = context.metrics.counter(
+            "fivespot_messages_total", "Attempts to send a message.", ("destination", "result")
+        )
+        context.metrics.reading(
+            "fivespot_message_destination_failing",
+            "Whether a destination of messages is unusable, or has failed.",
+            ("destination",),
+            lambda: [((name,), float(bool(failure))) for name, failure in self._failures().items()],
+            leader_only=True,
+        )
+
+    async def run(self) -> None:
+        """Work for one term of leadership."""
+        self._ledger = await self._store.load()
+        sending: dict[str, asyncio.Task[None]] = {}
+        with closing(FleetWatch(self._context.cache, self._settings)) as watch:
+            async with asyncio.TaskGroup() as tasks:
+                while True:
+                    await self._read_secret()
+                    # The pause comes first, so that the first look finds the cache filled.
+                    await asyncio.sleep(_LOOK_SECONDS)
+                    self._look(watch)
+                    sending = {name: task for name, task in sending.items() if not task.done()}
+                    for name, lane in self._lanes.items():
+                        if name not in sending and not lane.unusable:
+                            sending[name] = tasks.create_task(self._send_all(lane))
+                    await self._save()
+
+    async def _read_secret(self) -> None:
+        """Follow the files, which the kubelet replaces when the Secret changes. A new URL is tried without delay."""
+        lanes = {}
+        found = await self._context.offload.run(read_destinations, self._settings.message_destinations)
+        for name, destination in found.items():
+            lane = self._lanes.get(name)
+            if lane is None or lane.destination != destination:
+                lane = _Lane(destination, unusable=await self._sender.check(destination))
+                if lane.unusable:
+                    _log.error("a destination cannot be used", destination=name, reason=lane.unusable)
+            lane.retries.expire(self._clock.monotonic())
+            lanes[name] = lane
+        self._lanes = lanes
+
+    def _look(self, watch: FleetWatch) -> None:
+        fleet = watch.take_snapshot()
+        self._ledger = updated(self._ledger, fleet, self._lanes.keys() - {OWNERS}, self._clock.now())
+        self._watch_error = watch.error
+        self._unmailed_servers = sum(bool(each.owners and not each.mailboxes) for each in fleet.servers.values())
+
+    async def _send_all(self, lane: _Lane) -> None:
+        """Send what is due at one destination. Each delivery is stored before the next, so a crash repeats only one."""
+        name = lane.destination.name
+        while self._lanes.get(name) is lane:
+            owed = lane.retries.next_to_send(self._owed_at(name), self._clock.monotonic())
+            if owed is None:
+                return
+            mailbox = owed.recipient if name == OWNERS else None
+            outcome = await send_in_time(self._sender, lane.destination, self._wording.message(owed), mailbox)
+            lane.retries.note(owed.recipient, outcome, self._clock.monotonic())
+            self._attempts.child(name, "failed" if outcome.failure else "sent").inc()
+            if outcome.failure:
+                _log.warning("a message failed", destination=name, recipient=owed.recipient, reason=outcome.failure)
+            if outcome.delivered:
+                _log.info("sent a message", destination=name, recipient=owed.recipient, servers=len(owed.cases))
+                self._ledger = after_delivery(self._ledger, owed, self._clock.now())
+                await self._save()
+            else:
+                await asyncio.sleep(_PAUSE_AFTER_FAILURE)
+
+    def _owed_at(self, destination: str) -> Iterator[Owed]:
+        if destination != OWNERS:
+            return owed_to_operators(self._ledger, destination, self._clock.now())
+        # The case of a deleted object keeps its addresses, also if their domain is no longer allowed.
+        mails = owed_to_owners(self._ledger, self._clock.now())
+        return (mail for mail in mails if self._settings.mailbox_of(mail.recipient))
+
+    def _failures(self) -> dict[str, str]:
+        failures = {name: lane.unusable or lane.retries.last_failure for name, lane in self._lanes.items()}
+        if self._settings.owner_domains:
+            failures.setdefault(OWNERS, "the Secret has no such key, so no owner is told")
+        elif OWNERS in failures:
+            failures[OWNERS] = "no domain is allowed, so no owner is told; set messages.ownerDomains (--owner-domains)"
+        return failures or {"operators": "the Secret is missing or has no key, so nobody is told"}
+
+    async def _save(self) -> None:
+        async with self._saving:
+            report = Report(
+                written=self._clock.now(),
+                destinations=self._failures(),
+                owner_domains=self._settings.owner_domains,
+                unreadable=self._watch_error,
+                unmailed_servers=self._unmailed_servers,
+            )
+            await self._store.save(self._ledger, report)

@@ -1,0 +1,63 @@
+"""Reads the destinations from the mounted Secret, and defines what can send to them."""
+
+from __future__ import annotations
+
+import asyncio
+from contextlib import suppress
+from dataclasses import dataclass, field
+from pathlib import Path
+from typing import Final, NamedTuple, Protocol
+
+from .wording import Message
+
+OWNERS: Final = "owners"
+"""The key of the mail server for the owners. Every other key is a destination of the operators."""
+_SEND_SECONDS: Final = 45.0
+
+
+@dataclass(frozen=True, slots=True)
+class Destination:
+    """A key of the Secret. Its URL is a credential, so logs, metrics and errors have only its name."""
+
+    name: str
+    url: str = field(repr=False)
+
+
+class Outcome(NamedTuple):
+    """The result of sending. A URL with several recipients can have delivered to some, and failed for others."""
+
+    delivered: bool
+    failure: str = ""
+
+
+class Sender(Protocol):
+    """Delivers messages. Neither method raises, and no result quotes a URL."""
+
+    async def check(self, destination: Destination) -> str:
+        """Return what is wrong with a URL, without using it; "" if nothing is."""
+        ...
+
+    async def send(self, destination: Destination, message: Message, mailbox: str | None) -> Outcome:
+        """Send to the recipients in the URL, or else to ``mailbox`` alone."""
+        ...
+
+
+def read_destinations(directory: str) -> dict[str, Destination]:
+    """Read one URL from each file. A directory that is missing has none, and a file that cannot be read is empty."""
+    destinations = {}
+    # The kubelet keeps its own entries under names that begin with two dots.
+    for path in sorted(Path(directory).glob("[!.]*")):
+        url = ""
+        with suppress(OSError, UnicodeError):
+            url = path.read_text(encoding="utf-8-sig").strip()
+        destinations[path.name] = Destination(path.name, url)
+    return destinations
+
+
+async def send_in_time(sender: Sender, destination: Destination, message: Message, mailbox: str | None) -> Outcome:
+    """Send, and count it as a failure if that takes too long."""
+    try:
+        async with asyncio.timeout(_SEND_SECONDS):
+            return await sender.send(destination, message, mailbox)
+    except TimeoutError:
+        return Outcome(delivered=False, failure=f"the server did not answer within {_SEND_SECONDS:g} s")

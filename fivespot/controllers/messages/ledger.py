@@ -1,0 +1,155 @@
+"""What the messages remember over a restart, and its form in a ConfigMap. Pure."""
+
+from __future__ import annotations
+
+import base64
+import zlib
+from collections import defaultdict
+from collections.abc import Iterable, Mapping
+from datetime import datetime, timedelta
+from enum import StrEnum
+from itertools import chain, zip_longest
+from typing import Any, Final
+
+import msgspec
+
+from fivespot.lending.health import Code
+from fivespot.lending.servers import Server
+from fivespot.lending.status import value_at
+from fivespot.runtime.objects import Key
+
+MAX_STORED_BYTES: Final = 700_000
+"""Of the compressed ledger. A ConfigMap holds 1 MiB."""
+REPORT_INTERVAL: Final = timedelta(minutes=2)
+"""The ConfigMap is written at least this often, so that ``doctor`` can tell that the controller works."""
+
+_LEDGER_KEY: Final = "ledger.json.zlib"
+_REPORT_KEY: Final = "report.json"
+
+
+class News(StrEnum):
+    """What can be said of a server, in the order in which a message says it."""
+
+    LATE = Code.LATE.value
+    NOT_CONFIRMED = Code.NOT_CONFIRMED.value
+    AT_RISK = Code.AT_RISK.value
+    BOOKING_LOST = "BookingLost"
+    DELETED = "Deleted"
+    LENT_AGAIN = "LentAgain"
+    RISK_OVER = "RiskOver"
+    BACK = "Back"
+
+
+ENDINGS: Final = frozenset({News.DELETED, News.LENT_AGAIN, News.RISK_OVER, News.BACK})
+
+
+class Booking(msgspec.Struct, frozen=True):
+    """A reclaim as it was last seen, so that its author can be told once its object is gone."""
+
+    annotation: str
+    server: Server | None
+    start: datetime | None
+    until: datetime | None
+
+
+class Case(msgspec.Struct, frozen=True, omit_defaults=True):
+    """A problem with a server's return until everybody knows how it ended, or a booking until it expires.
+
+    :param news: what is true now. None while there is nothing to say: the outcome is open, or the booking stands.
+    :param since: when ``news`` was first seen.
+    :param problem: the last one that the server had, with its deadline ``due`` and the controller's words ``detail``.
+    :param status_checksum: of the status under which that problem was last seen.
+    :param told: the problem of which each recipient has heard last. The ending removes the entry.
+    """
+
+    namespace: str
+    name: str
+    uid: str
+    news: News | None
+    since: datetime
+    address: str = ""
+    owners: str = ""
+    mailboxes: tuple[str, ...] = ()
+    problem: News | None = None
+    due: datetime | None = None
+    detail: str = ""
+    status_checksum: int = 0
+    booking: Booking | None = None
+    told: dict[str, News] = {}
+
+    @property
+    def key(self) -> Key:
+        return Key(self.namespace, self.name)
+
+    @property
+    def id(self) -> tuple[str, str, str]:
+        return self.namespace, self.name, self.booking.annotation if self.booking else ""
+
+
+class Ledger(msgspec.Struct, frozen=True):
+    """The whole state. A recipient is a key of the Secret or an owner's address; only the latter has an ``@``.
+
+    :param rested_at: for each recipient of recent messages, when these no longer count towards the cap.
+    """
+
+    cases: tuple[Case, ...] = ()
+    rested_at: dict[str, datetime] = {}
+
+
+class Report(msgspec.Struct, frozen=True):
+    """What ``doctor`` reads.
+
+    :param destinations: the reason why each fails; "" for one that is not known to.
+    :param unreadable: the reason why ScheduledMachines cannot be watched; "" if they can.
+    :param unmailed_servers: the number of servers that have owners of whom none gets mail.
+    """
+
+    written: datetime
+    destinations: dict[str, str] = {}
+    owner_domains: tuple[str, ...] = ()
+    unreadable: str = ""
+    unmailed_servers: int = 0
+
+
+def by_turns(cases: Iterable[Case]) -> list[Case]:
+    """Order cases so that namespaces take turns. Where the list is cut, one tenant cannot crowd out another."""
+    by_namespace: dict[str, list[Case]] = defaultdict(list)
+    for case in cases:
+        by_namespace[case.namespace].append(case)
+    return [case for case in chain.from_iterable(zip_longest(*by_namespace.values())) if case is not None]
+
+
+def config_map_content(ledger: Ledger, report: Report) -> dict[str, Any]:
+    """Return the ``data`` and ``binaryData`` of the ConfigMap."""
+    return {
+        "data": {_REPORT_KEY: msgspec.json.encode(report).decode()},
+        "binaryData": {_LEDGER_KEY: base64.b64encode(_packed(ledger)).decode()},
+    }
+
+
+def _packed(ledger: Ledger) -> bytes:
+    """Compress as much of the ledger as fits. After a restart, a problem that was left out is told once more."""
+    while len(packed := zlib.compress(msgspec.json.encode(ledger), level=3)) > MAX_STORED_BYTES:
+        problems_first = by_turns(sorted(ledger.cases, key=lambda case: case.booking is not None))
+        busiest_first = sorted(ledger.rested_at.items(), key=lambda entry: entry[1], reverse=True)
+        kept = int(max(len(problems_first), len(busiest_first)) * 0.9 * MAX_STORED_BYTES / len(packed))
+        ledger = Ledger(tuple(problems_first[:kept]), dict(busiest_first[:kept]))
+    return packed
+
+
+def read_ledger(config_map: Mapping[str, Any]) -> Ledger | None:
+    """Return the stored ledger; None if it is missing or damaged."""
+    try:
+        packed = base64.b64decode(value_at(config_map, "binaryData", _LEDGER_KEY) or "")
+        return msgspec.json.decode(zlib.decompress(packed), type=Ledger)
+    except (ValueError, zlib.error, msgspec.DecodeError):
+        return None
+
+
+def read_report(config_map: Mapping[str, Any]) -> Report | None:
+    """Return the stored report; None if it is missing or damaged."""
+    try:
+        report = msgspec.json.decode(value_at(config_map, "data", _REPORT_KEY) or "", type=Report)
+    except msgspec.DecodeError:
+        return None
+    return report if report.written.tzinfo else None

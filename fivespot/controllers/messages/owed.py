@@ -1,0 +1,118 @@
+"""Decides who is owed a message now, and notes that one was delivered. Pure.
+
+There is no queue. A message is the difference between what is true and what its recipient was last told, so a retry
+never delivers old news, and changes that cancel each other out send nothing.
+"""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Iterator, Sequence
+from datetime import datetime, timedelta
+from typing import Final, NamedTuple
+
+from msgspec.structs import replace
+
+from .ledger import ENDINGS, Case, Ledger, News
+
+
+class _Gathering(NamedTuple):
+    """News waits for more of its kind until none has come for ``quiet``, and no longer than ``longest``."""
+
+    quiet: timedelta
+    longest: timedelta
+
+    def is_over(self, arrivals: Sequence[datetime], now: datetime) -> bool:
+        return bool(arrivals) and (now - max(arrivals) >= self.quiet or now - min(arrivals) >= self.longest)
+
+
+_PROBLEMS: Final = _Gathering(quiet=timedelta(seconds=20), longest=timedelta(seconds=75))
+"""However slowly statuses are written, the clock shows all servers of one deadline as late a minute after it."""
+_ENDINGS: Final = _Gathering(quiet=timedelta(minutes=1), longest=timedelta(minutes=10))
+_SETTLING: Final = timedelta(minutes=1)
+"""An ending or the loss of a booking has to last this long. An object that is replaced is missing for a moment."""
+_OWNERS_WARNING: Final = timedelta(hours=1)
+
+_BURST: Final = 6
+_OPERATORS_INTERVAL: Final = timedelta(minutes=15)
+_OWNERS_INTERVAL: Final = timedelta(hours=2)
+"""A recipient can get ``_BURST`` messages in a row, and earns one more in each interval."""
+_KEPT_FOR_PROBLEMS: Final = 2
+"""Endings leave this much of the cap. A server that flaps then stays "late" and is no news, and another can be told."""
+
+
+class Owed(NamedTuple):
+    """The content of one message."""
+
+    recipient: str
+    cases: tuple[Case, ...]
+
+    @property
+    def to_owner(self) -> bool:
+        return _is_owner(self.recipient)
+
+
+def owed_to_operators(ledger: Ledger, destination: str, now: datetime) -> Iterator[Owed]:
+    """Yield the message that is due at one of the operators' destinations, if there is one."""
+    untold = [case for case in ledger.cases if case.booking is None and _is_untold(case, destination, now)]
+    if _is_due(ledger, destination, untold, now):
+        yield Owed(destination, tuple(untold))
+
+
+def owed_to_owners(ledger: Ledger, now: datetime) -> Iterator[Owed]:
+    """Yield the mails that are due, one for each owner."""
+    untold: dict[str, list[Case]] = defaultdict(list)
+    for case in ledger.cases:
+        if case.news is News.AT_RISK and (case.due is None or case.due - now > _OWNERS_WARNING):
+            continue
+        for mailbox in case.mailboxes:
+            if _is_untold(case, mailbox, now):
+                untold[mailbox].append(case)
+    for mailbox, cases in untold.items():
+        if _is_due(ledger, mailbox, cases, now):
+            yield Owed(mailbox, tuple(cases))
+
+
+def after_delivery(ledger: Ledger, delivered: Owed, now: datetime) -> Ledger:
+    """Return the ledger in which a recipient has been told."""
+    recipient = delivered.recipient
+    cases = {case.id: case for case in ledger.cases}
+    for said in delivered.cases:
+        # A problem that ended while its message was under way has been closed, and now needs its ending after all.
+        case = cases.get(said.id) or replace(said, news=None, told={})
+        told = {name: news for name, news in case.told.items() if name != recipient}
+        if said.news is not None and said.news not in ENDINGS:
+            told[recipient] = said.news
+        cases[said.id] = replace(case, told=told)
+    rested_at = max(ledger.rested_at.get(recipient, now), now) + _interval(recipient)
+    return Ledger(tuple(cases.values()), ledger.rested_at | {recipient: rested_at})
+
+
+def _is_untold(case: Case, recipient: str, now: datetime) -> bool:
+    if case.news is None or case.news is case.told.get(recipient):
+        return False
+    settled = now - case.since >= _SETTLING
+    if case.news in ENDINGS:
+        return settled and recipient in case.told
+    return settled or case.news is not News.BOOKING_LOST
+
+
+def _is_due(ledger: Ledger, recipient: str, untold: Sequence[Case], now: datetime) -> bool:
+    messages_left = _BURST - (ledger.rested_at.get(recipient, now) - now) / _interval(recipient)
+    problems = [_arrival(case) for case in untold if case.news not in ENDINGS]
+    if problems:
+        return messages_left >= 1 and _PROBLEMS.is_over(problems, now)
+    return messages_left >= 1 + _KEPT_FOR_PROBLEMS and _ENDINGS.is_over([_arrival(case) for case in untold], now)
+
+
+def _arrival(case: Case) -> datetime:
+    """Return the instant from which the news may be told."""
+    return case.since + _SETTLING if case.news in ENDINGS or case.news is News.BOOKING_LOST else case.since
+
+
+def _is_owner(recipient: str) -> bool:
+    return "@" in recipient
+
+
+def _interval(recipient: str) -> timedelta:
+    return _OWNERS_INTERVAL if _is_owner(recipient) else _OPERATORS_INTERVAL

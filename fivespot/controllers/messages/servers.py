@@ -1,0 +1,124 @@
+"""Reads from a ScheduledMachine what the messages need to know of its server. Pure."""
+
+from __future__ import annotations
+
+import zlib
+from collections.abc import Mapping
+from dataclasses import dataclass, field
+from datetime import datetime
+from typing import Any, Final
+
+import msgspec
+
+from fivespot.contract import clean
+from fivespot.contract.reclaim import Reclaim, read_reclaims
+from fivespot.lending.health import Health, health_of, with_missed_booking
+from fivespot.lending.owners import owners_of
+from fivespot.lending.servers import Server, server_of
+from fivespot.lending.status import Status, mapping_at, text_at
+from fivespot.runtime.objects import Key, Object, Projection
+
+from .settings import MessageSettings
+
+_OWNERS_NAMED: Final = 4
+_NAME_BYTES: Final = 80
+
+
+class _Endpoint(msgspec.Struct):
+    address: Any = None
+    port: Any = None
+
+
+class _Infrastructure(msgspec.Struct):
+    spec: _Endpoint | None = None
+
+
+class _Spec(msgspec.Struct, rename="camel"):
+    owners: Any = None
+    host_id: Any = msgspec.field(default=None, name="hostID")
+    infrastructure_spec: _Infrastructure | None = None
+
+
+class _ScheduledMachine(msgspec.Struct):
+    spec: _Spec | None = None
+    status: Any = None
+
+
+PROJECTION: Final = Projection.fields("messages", _ScheduledMachine)
+"""Leaves out the embedded specs, which can be large and can hold credentials."""
+
+
+@dataclass(frozen=True, slots=True)
+class LentServer:
+    """One version of a ScheduledMachine.
+
+    :param owners: the users and groups, as a message names them.
+    :param mailboxes: the addresses of those owners who get mail.
+    :param bookings: the reclaims whose authors get mail, each with that address, by the key of their annotation.
+    """
+
+    key: Key
+    uid: str
+    identity: Server | None
+    address: str
+    owners: str
+    mailboxes: tuple[str, ...]
+    status: Status
+    status_checksum: int
+    reported_health: Health
+    reclaims: tuple[Reclaim, ...]
+    bookings: Mapping[str, tuple[Reclaim, str]]
+
+    def health_at(self, now: datetime) -> Health:
+        """Return the health with what only a clock shows: a controller that is dead reports no missed deadline."""
+        return with_missed_booking(self.reported_health.at(now, None), self.status, self.reclaims, now)
+
+
+@dataclass(frozen=True, slots=True)
+class Fleet:
+    """All ScheduledMachines at one instant.
+
+    :param readable: for each namespace that is watched, whether its watch works. The key None stands for all.
+    :param just_deleted: the last versions, by uid, of the objects that were deleted since the previous instant.
+    """
+
+    servers: Mapping[Key, LentServer]
+    readable: Mapping[str | None, bool]
+    just_deleted: Mapping[str, LentServer] = field(default_factory=dict)
+
+    def watches(self, namespace: str) -> bool:
+        return None in self.readable or namespace in self.readable
+
+    def is_current(self, namespace: str) -> bool:
+        return self.readable.get(None, False) or self.readable.get(namespace, False)
+
+
+def read_server(obj: Object, settings: MessageSettings) -> LentServer:
+    """Read an object in :data:`PROJECTION`."""
+    body = obj.decode(truncate=True)
+    spec = mapping_at(body, "spec")
+    status = Status(body.get("status"))
+    owners = owners_of(spec)
+    reclaims = tuple(read_reclaims(obj.head.annotations))
+    return LentServer(
+        key=obj.key,
+        uid=obj.head.uid,
+        identity=server_of(spec),
+        address=clean(text_at(spec, "infrastructureSpec", "spec", "address") or text_at(spec, "hostID"), _NAME_BYTES),
+        owners=_listed([*owners.users, *(f"group {group}" for group in owners.groups)]),
+        mailboxes=tuple(dict.fromkeys(filter(None, map(settings.mailbox_of, owners.users)))),
+        status=status,
+        status_checksum=zlib.crc32(msgspec.json.encode(status.raw, order="sorted")),
+        reported_health=health_of(status, obj.head.generation),
+        reclaims=reclaims,
+        bookings={
+            reclaim.key: (reclaim, mailbox)
+            for reclaim in reclaims
+            if (mailbox := settings.mailbox_of(reclaim.author or reclaim.by))
+        },
+    )
+
+
+def _listed(names: list[str]) -> str:
+    shown = ", ".join(clean(name, _NAME_BYTES) for name in names[:_OWNERS_NAMED])
+    return f"{shown} and {len(names) - _OWNERS_NAMED} more" if len(names) > _OWNERS_NAMED else shown

@@ -1,0 +1,41 @@
+"""The administrator's settings of the messages, and the rule for who may get a mail. Pure."""
+
+from __future__ import annotations
+
+import re
+from dataclasses import dataclass
+from typing import Final
+
+CONTROLLER: Final = "messages"
+"""The name for ``--controllers``."""
+
+DOMAIN: Final = r"(?:[a-z0-9](?:[a-z0-9-]*[a-z0-9])?\.)+[a-z][a-z0-9-]+"
+_PLAIN_ADDRESS: Final = re.compile(rf"[a-z0-9][a-z0-9_'-]*(?:\.[a-z0-9_'-]+)*@{DOMAIN}")
+"""Mail servers read ``%`` and ``!`` as a route to another domain. ``+`` gives one mailbox any number of addresses, each
+of which would have a cap of its own."""
+_LONGEST_ADDRESS: Final = 254
+
+
+def plain_address(login: str) -> str | None:
+    """Return a login in lower case if it is one mail address and nothing else."""
+    if len(login) > _LONGEST_ADDRESS or not login.isascii():
+        return None
+    address = login.lower()
+    return address if _PLAIN_ADDRESS.fullmatch(address) else None
+
+
+@dataclass(frozen=True, slots=True)
+class MessageSettings:
+    """The flags of the same names."""
+
+    message_destinations: str = "/etc/fivespot/messages"
+    message_state: str = "5spot-messages"
+    message_timezone: str = "UTC"
+    owner_domains: tuple[str, ...] = ()
+
+    def mailbox_of(self, login: str) -> str | None:
+        """Return the address at which an owner is told; None if that owner gets no mail."""
+        address = plain_address(login)
+        if address is None or address.partition("@")[2] not in self.owner_domains:
+            return None
+        return address

@@ -1,0 +1,182 @@
+"""Writes the text of a message. Pure."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterator, Sequence
+from contextlib import suppress
+from dataclasses import dataclass
+from datetime import datetime, timedelta
+from typing import Final, Literal, NamedTuple
+
+from fivespot.contract.quoting import INSTANT, QUOTATION
+from fivespot.lending.health import Code
+from fivespot.lending.owner_words import owner_words
+from fivespot.lending.status import read_instant
+from fivespot.schedule import Zone
+from fivespot.schedule.intervals import seconds_of
+
+from .ledger import ENDINGS, Case, News, by_turns
+from .owed import Owed
+
+Tone = Literal["info", "success", "warning", "failure"]
+
+_MOST_LISTED: Final = 40
+_LABELS: Final = {
+    News.LATE: "late",
+    News.NOT_CONFIRMED: "not confirmed as back",
+    News.AT_RISK: "at risk of being late",
+    News.BOOKING_LOST: "no longer booked",
+    News.DELETED: "deleted from the schedule",
+    News.LENT_AGAIN: "lent again",
+    News.RISK_OVER: "no longer at risk",
+    News.BACK: "back",
+}
+_OWNERS_ENDINGS: Final = {
+    News.DELETED: "It was deleted from the schedule. Nothing has confirmed that the cluster's jobs have left it.",
+    News.LENT_AGAIN: "Lent. Its next lending has begun.",
+    News.RISK_OVER: "Lent. It is no longer expected to be late.",
+    News.BACK: "Yours. The cluster has given it back.",
+}
+_WITHOUT_MARKUP: Final = str.maketrans("<>[]`", "‹›()'")
+_MENTION: Final = re.compile(r"(?<![A-Za-z0-9])@|@(?=everyone|here\b)")
+_INSTANT_OR_QUOTATION: Final = re.compile(f"{QUOTATION}|{INSTANT}")
+
+
+class Section(NamedTuple):
+    """The servers of which the same is said. ``entries`` has the first ones of ``total``."""
+
+    heading: str
+    entries: Sequence[str]
+    total: int
+
+
+@dataclass(frozen=True, slots=True)
+class Message:
+    """A message in plain text."""
+
+    title: str
+    tone: Tone
+    sections: Sequence[Section]
+    closing: Sequence[str]
+
+    def body(self, limit: int, line_end: str = "\n") -> str:
+        """Return the text with as many servers as fit into ``limit`` characters; the others are counted."""
+        for listed in range(_MOST_LISTED, -1, -1):
+            text = "\n\n".join(line_end.join(lines) for lines in self._paragraphs(listed) if lines)
+            if len(text) <= limit:
+                break
+        return text[:limit]
+
+    def _paragraphs(self, listed: int) -> Iterator[Sequence[str]]:
+        for heading, entries, total in self.sections:
+            lines = [heading, *(f"• {entry}" for entry in entries[:listed])]
+            if total > listed:
+                lines.append(f"• and {total - listed:,} more")
+            yield lines
+        yield self.closing
+
+
+@dataclass(frozen=True, slots=True)
+class Wording:
+    """Writes messages with the administrator's time zone and contact."""
+
+    zone: Zone
+    contact: str = ""
+
+    def message(self, owed: Owed) -> Message:
+        groups = {news: cases for news in News if (cases := by_turns(c for c in owed.cases if c.news is news))}
+        write_section = self._owners_section if owed.to_owner else self._operators_section
+        closing = []
+        most_urgent = next(iter(groups))
+        if most_urgent not in ENDINGS:
+            if not owed.to_owner:
+                example = groups[most_urgent][0]
+                closing.append(f"Cause and remedy: kubectl fivespot why {example.name} -n {example.namespace}")
+                closing.append("All servers: kubectl fivespot tree -A")
+            closing.append(f"Times are in {self.zone.name}.")
+        if self.contact:
+            closing.append(f"Questions? Contact: {self.contact}")
+        return Message(
+            title=_title(groups, to_owner=owed.to_owner),
+            tone=_tone(most_urgent),
+            sections=[write_section(news, cases) for news, cases in groups.items()],
+            closing=closing,
+        )
+
+    def _operators_section(self, news: News, cases: list[Case]) -> Section:
+        heading = f"{_LABELS[news].capitalize()} ({len(cases):,})"
+        # Servers of one schedule mostly go wrong in the same way, which is then said once.
+        said_once = news not in ENDINGS and len({case.detail for case in cases[:_MOST_LISTED]}) == 1
+        if said_once:
+            heading += f": {self._detail(cases[0].detail)}"
+        elif news is News.DELETED:
+            heading += ": the ScheduledMachine is gone, which does not show that the server is free"
+        entries = []
+        for case in cases[:_MOST_LISTED]:
+            owners = f"owned by {_inert(case.owners)}" if case.owners else "no owner named"
+            detail = "" if said_once or news in ENDINGS else f": {self._detail(case.detail)}"
+            entries.append(f"{case.namespace}/{_server(case)}, {owners}{detail}")
+        return Section(heading, entries, len(cases))
+
+    def _owners_section(self, news: News, cases: list[Case]) -> Section:
+        entries = [f"{_server(case)}: {self._owners_sentences(news, case)}" for case in cases[:_MOST_LISTED]]
+        return Section(f"{_LABELS[news].capitalize()}:", entries, len(cases))
+
+    def _owners_sentences(self, news: News, case: Case) -> str:
+        if news in ENDINGS:
+            return _OWNERS_ENDINGS[news]
+        if case.booking is None:
+            title, note = owner_words(Code(news), self._time(case.due or case.since))
+            return f"{title}. {note}"
+        start = f" from {self._time(case.booking.start)}" if case.booking.start else ""
+        until = self._time(case.booking.until) if case.booking.until else "further notice"
+        return (
+            f"Your booking{start} until {until} is lost, because the server's entry in the cluster was deleted or "
+            "replaced. If the server is still on your page, please book it again."
+        )
+
+    def _detail(self, message: str) -> str:
+        def in_zone(found: re.Match[str]) -> str:
+            instant = read_instant(found[0])
+            return found[0] if instant is None else self._time(instant)
+
+        return _inert(_INSTANT_OR_QUOTATION.sub(in_zone, message))
+
+    def _time(self, instant: datetime) -> str:
+        # A booking can end on the last day of the year 9999.
+        with suppress(OverflowError):
+            instant += timedelta(seconds=self.zone.era(seconds_of(instant)).offset)
+        return f"{instant:%H:%M} on {instant:%A} {instant.day} {instant:%B}"
+
+
+def _title(groups: dict[News, list[Case]], *, to_owner: bool) -> str:
+    # One server can have lost several bookings.
+    counts = {news: len({case.key for case in cases}) for news, cases in groups.items()}
+    first, *others = counts
+    if counts[first] == 1 and not others:
+        case = groups[first][0]
+        subject = f"Your server {case.name} is" if to_owner else f"Server {case.namespace}/{case.name} is"
+    elif counts[first] == 1:
+        subject = "1 of your servers is" if to_owner else "1 server is"
+    else:
+        subject = f"{counts[first]:,} {'of your ' if to_owner else ''}servers are"
+    return ", ".join([f"{subject} {_LABELS[first]}", *(f"{counts[news]:,} {_LABELS[news]}" for news in others)])
+
+
+def _tone(most_urgent: News) -> Tone:
+    if most_urgent not in ENDINGS:
+        return "failure" if most_urgent is News.LATE else "warning"
+    return "success" if most_urgent in (News.BACK, News.RISK_OVER) else "info"
+
+
+def _server(case: Case) -> str:
+    return f"{case.name} ({_inert(case.address)})" if case.address else case.name
+
+
+def _inert(text: str) -> str:
+    """Return a user's text without what a chat would turn into a link, a picture or a mention.
+
+    The library hands plain text to Slack and to webhooks as it is, and ``<!channel>`` would ring everybody there.
+    """
+    return _MENTION.sub("(at)", text.translate(_WITHOUT_MARKUP).replace("://", ": //"))
