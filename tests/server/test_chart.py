@@ -385,3 +385,31 @@ def test_exported_calendars_are_loaded_by_the_commands_of_their_page(own_control
 @pytest.mark.parametrize("text", ['{"code": "A"}', '[\n  {"code": "A"}\n]\n', '\ufeff[\r\n{"name": "São Paulo"}]\r\n'])
 def test_exchange_data_reaches_the_pod_as_it_was_saved(text: str) -> None:
     assert chart(exchangeData=text)["ConfigMap/5spot-exchange-data"]["data"]["exchanges.json"] == text
+
+
+@pytest.mark.contract("G9")
+@pytest.mark.parametrize("layout", ["combined", "split"])
+def test_messages_add_their_plain_manifests_to_a_release_and_change_nothing_else(layout: str) -> None:
+    added = by_name(yaml.safe_load_all((MANIFESTS / "messages" / "messages.yaml").read_text()))
+    without = chart(layout=layout, messages=None, contact=None)
+    assert not added.keys() & without.keys()
+    assert chart(layout=layout, messages={"secret": "5spot-messages"}) == without | added
+
+
+def test_only_the_messages_get_their_secret_and_their_egress() -> None:
+    objects = {name: body for name, body in customized().items() if body["kind"] in ("Deployment", "NetworkPolicy")}
+    assert [name for name, body in objects.items() if "'destinations'" in str(body)] == ["Deployment/spot-messages"]
+    assert [name for name, body in objects.items() if "2525" in str(body)] == ["NetworkPolicy/spot-messages"]
+    given = flags(objects["Deployment/spot-messages"])
+    assert given["owner_domains"] == ["example.com,lab.example.com"]
+    assert given["contact"] == flags(objects["Deployment/spot-controller"])["contact"]
+
+
+def test_one_deployment_sends_the_messages_of_all_managers_and_none_in_a_dry_run() -> None:
+    rendered = render({"namespaces": ["a"], "extraManagers": {"east": ["b"]}, "messages": {"secret": "urls"}})
+    ours = [body for bodies in rendered.values() for body in bodies if "messages" in body["metadata"]["name"]]
+    assert [flags(body)["namespaces"] for body in ours if body["kind"] == "Deployment"] == [["a,b"]]
+    assert {body["metadata"].get("namespace") for body in ours if "roleRef" in body} == {"a", "b", NAMESPACE}
+    assert "Deployment/5spot-messages" not in chart(messages={"secret": "urls"}, extraArgs=["--dry-run"])
+    with pytest.raises(ReleaseError, match=r"messages\.secret"):
+        chart(messages={"ownerDomains": ["example.com"]})

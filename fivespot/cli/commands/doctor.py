@@ -24,6 +24,7 @@ _CHECKS: Final = (
     "surplus",
     "policies",
     "clock",
+    "messages",
     "providers",
     "keys",
     "machines",

@@ -139,8 +139,10 @@ def _is_lost(case: Case, fleet: Fleet, booked: Collection[tuple[str, str, str]])
     booking = case.booking
     assert booking is not None
     last_version = fleet.just_deleted.get(case.uid) or fleet.servers.get(case.key)
-    if last_version is not None and last_version.uid == case.uid and booking.annotation not in last_version.bookings:
-        return False
+    if last_version is not None and last_version.uid == case.uid:
+        undone = booking.annotation not in last_version.bookings
+        if undone or last_version.moved:
+            return False
     same_server = booking.server.searches if booking.server is not None else ()
     return not any((case.namespace, booking.annotation, value) in booked for value in same_server)
 

@@ -20,6 +20,7 @@ from fivespot.runtime.objects import Key, Object, Projection
 
 from .settings import MessageSettings
 
+_DELETE_FOR_MOVE: Final = "clusterctl.cluster.x-k8s.io/delete-for-move"
 _OWNERS_NAMED: Final = 4
 _NAME_BYTES: Final = 80
 
@@ -55,6 +56,7 @@ class LentServer:
     :param owners: the users and groups, as a message names them.
     :param mailboxes: the addresses of those owners who get mail.
     :param bookings: the reclaims whose authors get mail, each with that address, by the key of their annotation.
+    :param moved: clusterctl has copied it to another cluster, and deletes it here.
     """
 
     key: Key
@@ -68,6 +70,7 @@ class LentServer:
     reported_health: Health
     reclaims: tuple[Reclaim, ...]
     bookings: Mapping[str, tuple[Reclaim, str]]
+    moved: bool
 
     def health_at(self, now: datetime) -> Health:
         """Return the health with what only a clock shows: a controller that is dead reports no missed deadline."""
@@ -116,6 +119,7 @@ def read_server(obj: Object, settings: MessageSettings) -> LentServer:
             for reclaim in reclaims
             if (mailbox := settings.mailbox_of(reclaim.author or reclaim.by))
         },
+        moved=_DELETE_FOR_MOVE in obj.head.annotations,
     )
 
 

@@ -29,6 +29,8 @@ SCHEDULES = "/apis/spotschedules.5spot.finos.org/v1alpha1/namespaces/default"
 EXAMPLES = Path(__file__).parents[3] / "manifests" / "examples"
 
 NEVER = {
+    "apprise": "only with --controllers=messages",
+    "requests": "for apprise",
     "cel_expr_python": "for the embedded API server",
     "fivespot.controllers.workload": "only with --workload-namespaces",
     "fivespot.ui": "only with --ui",
@@ -164,6 +166,7 @@ async def test_a_program_on_the_runtime_loads_what_it_uses(tmp_path: Path) -> No
 
 
 @pytest.mark.costly
+@pytest.mark.contract("G9")
 async def test_a_manager_that_has_done_everything_once_loads_what_it_uses(tmp_path: Path) -> None:
     """One schedule of each required kind, one machine, one event, one scrape."""
     office = list(yaml.safe_load_all((EXAMPLES / "office-hours.yaml").read_text()))

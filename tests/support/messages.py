@@ -1,0 +1,124 @@
+"""The messages in virtual time, under their shipped roles, beside servers that are lent from 00:00 to 03:00."""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import AsyncIterator
+from contextlib import AsyncExitStack, asynccontextmanager
+from datetime import datetime, timedelta
+from pathlib import Path
+from typing import Any, NamedTuple
+
+import yaml
+
+from fivespot.controllers.messages.controller import add_messages
+from fivespot.controllers.messages.destinations import Destination, Outcome
+from fivespot.controllers.messages.settings import MessageSettings
+from fivespot.controllers.messages.wording import Message
+from fivespot.lending.bookings import new_reclaim
+from fivespot.testing.cluster import EmbeddedCluster
+from fivespot.testing.clusterapi.kinds import SIMULATED_REMOTE
+from fivespot.testing.system import EmbeddedSystem
+from harness import MANIFESTS, SYSTEM_NAMESPACE
+from simulation.fleet import add_schedule
+from support.rig import Rig, in_memory
+
+SHIPPED = list(yaml.safe_load_all((MANIFESTS / "messages" / "messages.yaml").read_text()))
+CLOSE = 180
+"""The minute at which the servers are due back."""
+
+
+class Received(NamedTuple):
+    minute: float
+    title: str
+    body: str
+
+
+class Post:
+    """Runs the controller and receives for it. The URLs ``down``, ``hangs`` and ``typo`` behave as they are named."""
+
+    def __init__(self, cluster: EmbeddedCluster, secret: Path, stack: AsyncExitStack) -> None:
+        self.cluster = cluster
+        self.secret = secret
+        self.inboxes: dict[str, list[Received]] = {}
+        self.refusing: set[str] = set()
+        self.seconds_to_answer = 0.0
+        self._stack = stack
+        self._midnight = cluster.clock.now().replace(hour=0, minute=0, second=0, microsecond=0)
+        for name in ("chat", "owners"):
+            (secret / name).write_text("works")
+
+    async def start(self, **options: Any) -> None:
+        settings = MessageSettings(str(self.secret), message_timezone="Asia/Tokyo", owner_domains=("example.com",))
+        manager = self.cluster.manager(
+            name="messages",
+            setup=lambda manager: add_messages(manager, settings, self, namespace=SYSTEM_NAMESPACE, contact="desk 12"),
+            roles=[body for body in SHIPPED if "rules" in body],
+            **options,
+        )
+        self.running = await self._stack.enter_async_context(manager)
+
+    async def check(self, destination: Destination) -> str:
+        return "no URL" if destination.url == "typo" else ""
+
+    async def send(self, destination: Destination, message: Message, mailbox: str | None) -> Outcome:
+        recipient = mailbox or destination.name
+        if destination.url == "hangs":
+            await asyncio.Event().wait()
+        if destination.url == "down" or recipient in self.refusing:
+            return Outcome(delivered=False, failure="refused")
+        minute = (self.cluster.clock.now() - self._midnight) / timedelta(minutes=1)
+        self.inboxes.setdefault(recipient, []).append(Received(minute, message.title, message.body(12_000)))
+        await asyncio.sleep(self.seconds_to_answer)
+        return Outcome(delivered=True)
+
+    def counts(self) -> dict[str, int]:
+        return {recipient: len(inbox) for recipient, inbox in self.inboxes.items()}
+
+    def titles(self, recipient: str) -> list[str]:
+        return [each.title for each in self.inboxes.get(recipient, ())]
+
+    def at(self, minute: float) -> datetime:
+        return self._midnight + timedelta(minutes=minute)
+
+    async def until(self, minute: float) -> None:
+        await asyncio.sleep((self.at(minute) - self.cluster.clock.now()).total_seconds())
+
+    def book(self, server: Rig, user: str, start: float, end: float) -> str:
+        booking = new_reclaim(user, self.cluster.clock.now(), start=self.at(start), until=self.at(end))
+        server.annotate({booking.key: booking.encode()})
+        return booking.key
+
+
+@asynccontextmanager
+async def post_office(cluster: EmbeddedCluster, secret: Path) -> AsyncIterator[Post]:
+    await cluster.namespace(SYSTEM_NAMESPACE)
+    async with AsyncExitStack() as stack:
+        yield Post(cluster, secret, stack)
+
+
+@asynccontextmanager
+async def night(cluster: EmbeddedCluster, secret: Path) -> AsyncIterator[tuple[Rig, Post]]:
+    """Run the whole system and the messages. A second window lasts from 04:00 to 06:00."""
+    async with EmbeddedSystem(cluster, family=SIMULATED_REMOTE) as system, post_office(cluster, secret) as post:
+        await system.add_cluster("default")
+        windows = [{"days": ["mon"], "start": f"0{start}:00", "end": f"0{end}:00"} for start, end in ((0, 3), (4, 6))]
+        await add_schedule(system, "nights", timezone="UTC", windows=windows)
+        rig = in_memory(system)
+        async with rig.manager() as rig.running:
+            await post.start()
+            yield rig, post
+
+
+def lend(rig: Rig, number: int, *owners: str, name: str = "", **script: Any) -> Rig:
+    """Create ``lab-NUMBER``; ``script`` is that of its infrastructure."""
+    server = rig.named(name or f"lab-{number}")
+    server.create(
+        "nights",
+        "TimeBasedSpotSchedule",
+        script={"address": f"192.0.2.{number}", **script},
+        handback={"deadline": "0s"},
+        nodeDrainTimeout="5m",
+        **({"owners": {"users": list(owners)}} if owners else {}),
+    )
+    return server

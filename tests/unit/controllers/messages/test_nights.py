@@ -1,0 +1,321 @@
+"""What arrives during a night of the whole system. Times are minutes after midnight."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, replace
+
+import pytest
+
+from fivespot.controllers.messages.ledger import read_report
+from fivespot.lending.health import Code
+from fivespot.lending.owner_words import owner_words
+from fivespot.testing.faults import Fail, Rule
+from harness import SYSTEM_NAMESPACE
+from support.messages import CLOSE, lend, night
+
+pytestmark = pytest.mark.virtual_time
+
+ANA = "ana@example.com"
+BEN = "ben@example.com"
+HOLD = "5spot.finos.org/paused"
+
+
+@pytest.fixture
+async def lab(fivespot_cluster, tmp_path):
+    async with night(fivespot_cluster, tmp_path) as rig_and_post:
+        yield rig_and_post
+
+
+def let_go(server):
+    server.of(server.infrastructure).edit(delete="Succeed")
+
+
+def force_delete(server):
+    server.delete()
+    if server.find():
+        server.patch(metadata={"finalizers": None})
+
+
+def state(rig):
+    return rig.of(("v1", "ConfigMap"), "5spot-messages", SYSTEM_NAMESPACE)
+
+
+@pytest.mark.contract("G1")
+async def test_an_ordinary_night_sends_nothing_and_neither_does_a_late_start(lab):
+    rig, post = lab
+    post.book(lend(rig, 1, ANA), ANA, 60, 90)
+    never_up = lend(rig, 2, BEN, create="Never")
+    await post.until(100)
+    assert never_up.state("Late") == ("True", "NotReadyInTime")
+    assert post.counts() == {}
+    never_up.of(never_up.infrastructure).edit(create="Succeed")
+    await post.until(260)
+    assert post.counts() == {}
+
+
+@pytest.mark.contract("G1", "G2", "G3")
+async def test_late_servers_give_one_message_to_the_operators_and_to_each_owner_and_one_when_they_are_back(lab):
+    rig, post = lab
+    late = [lend(rig, 1, ANA, "Ana@Example.com", delete="Never"), lend(rig, 2, BEN, "oidc:cy", delete="Never")]
+    lend(rig, 3, "dee@example.com")
+    await post.until(CLOSE + 30)
+    assert post.counts() == {"chat": 1, ANA: 1, BEN: 1}
+    [operators] = post.inboxes["chat"]
+    [ana] = post.inboxes[ANA]
+    assert CLOSE < operators.minute < CLOSE + 1
+    assert all(part in operators.body for part in ("lab-1", "192.0.2.1", ANA, "lab-2", "oidc:cy", "desk 12"))
+    assert all(part in ana.body for part in (*owner_words(Code.LATE, "12:00 on Monday 5 January"), "desk 12"))
+    assert "lab-2" not in ana.body
+    assert "lab-3" not in operators.body
+    let_go(late[0])
+    await post.until(CLOSE + 30.5)
+    let_go(late[1])
+    await post.until(CLOSE + 80)
+    assert post.titles("chat") == ["2 servers are late", "2 servers are back"]
+    assert post.titles(BEN) == ["Your server lab-2 is late", "Your server lab-2 is back"]
+
+
+@pytest.mark.contract("G3")
+async def test_an_owner_hears_of_a_risk_only_in_the_last_hour(lab):
+    rig, post = lab
+    kept = lend(rig, 1, ANA)
+    released = lend(rig, 2, BEN)
+    await post.until(10)
+    for server in (kept, released):
+        server.annotate({HOLD: "true"})
+    await post.until(60)
+    released.annotate({HOLD: None})
+    await post.until(CLOSE + 5)
+    assert [int(each.minute) for each in post.inboxes[ANA]] == [CLOSE - 60, CLOSE]
+    assert BEN not in post.inboxes
+    assert post.titles("chat") == [
+        "2 servers are at risk of being late",
+        "Server default/lab-2 is no longer at risk",
+        "Server default/lab-1 is late",
+    ]
+
+
+@pytest.mark.contract("G1", "G2")
+async def test_a_return_that_is_not_confirmed_ends_when_the_server_has_joined_again(lab):
+    rig, post = lab
+    server = lend(rig, 1, ANA)
+    await post.until(100)
+    server.of(server.infrastructure).edit(node={"ready": False})
+    await post.until(260)
+    assert post.titles(ANA) == ["Your server lab-1 is not confirmed as back", "Your server lab-1 is lent again"]
+    assert post.inboxes["chat"][1].minute > 240
+
+
+@pytest.mark.contract("G2")
+async def test_a_late_server_whose_object_is_deleted_is_not_said_to_be_back(lab):
+    rig, post = lab
+    server = lend(rig, 1, ANA, delete="Never")
+    await post.until(CLOSE + 5)
+    force_delete(server)
+    await post.until(CLOSE + 15)
+    assert post.titles(ANA)[1:] == ["Your server lab-1 is deleted from the schedule"]
+    assert ANA in post.inboxes["chat"][1].body
+
+
+@pytest.mark.contract("G1", "G2")
+@pytest.mark.parametrize("node_ready", [True, False])
+async def test_a_deadline_that_passes_under_a_dead_controller_is_told_and_the_next_window_ends_nothing(lab, node_ready):
+    rig, post = lab
+    server = lend(rig, 1, ANA)
+    await post.until(50)
+    server.of(server.infrastructure).edit(node={"ready": node_ready})
+    await post.until(60)
+    await rig.running.kill()
+    await post.until(260)
+    assert post.counts() == {"chat": 1, ANA: 1}
+    assert CLOSE < post.inboxes[ANA][0].minute < CLOSE + 2
+
+
+@pytest.mark.contract("G2")
+async def test_a_booking_that_a_dead_controller_has_missed_does_not_end_by_expiring(lab):
+    rig, post = lab
+    server = lend(rig, 1, ANA)
+    await post.until(10)
+    await rig.running.kill()
+    post.book(server, ANA, 20, 30)
+    await post.until(60)
+    [late] = post.inboxes[ANA]
+    assert "09:20" in late.body
+
+
+@dataclass
+class Blindness:
+    """Fails the reads of the messages while it is on. Their watches are short, so that an open one ends too."""
+
+    on: bool = False
+
+    async def apply(self, request, handler):
+        if "messages" not in request.headers.get("user-agent", ""):
+            return await handler(request)
+        if self.on:
+            return await Fail(503).apply(request, handler)
+        query = tuple((name, "30" if name == "timeoutSeconds" else value) for name, value in request.query)
+        return await handler(replace(request, query=query))
+
+
+def blindness_of(post):
+    blindness = Blindness()
+    post.cluster.faults.add(Rule(blindness, resource="scheduledmachines"))
+    return blindness
+
+
+@pytest.mark.contract("G2")
+async def test_a_cache_that_cannot_be_filled_ends_nothing(lab):
+    rig, post = lab
+    post.book(lend(rig, 1, ANA, delete="Never"), ANA, 900, 960)
+    await post.until(CLOSE + 5)
+    await post.running.kill()
+    blindness = blindness_of(post)
+    blindness.on = True
+    await post.start()
+    await post.until(CLOSE + 20)
+    assert read_report(state(rig).get()).unreadable
+    blindness.on = False
+    await post.until(CLOSE + 30)
+    assert post.counts() == {"chat": 1, ANA: 1}
+    assert not read_report(state(rig).get()).unreadable
+
+
+async def test_a_broken_watch_does_not_make_a_punctual_server_late(lab):
+    rig, post = lab
+    blindness = blindness_of(post)
+    lend(rig, 1, ANA)
+    await post.until(CLOSE - 20)
+    blindness.on = True
+    await post.until(CLOSE + 10)
+    assert post.counts() == {}
+
+
+@pytest.mark.contract("G5")
+async def test_a_destination_that_hangs_or_fails_delays_no_other_and_is_retried(lab):
+    rig, post = lab
+    lend(rig, 1, ANA, BEN, delete="Never")
+    (post.secret / "archive").write_text("hangs")
+    post.refusing = {ANA}
+    await post.until(CLOSE + 1)
+    assert post.counts() == {"chat": 1, BEN: 1}
+    await post.until(CLOSE + 5)
+    metrics = post.running.manager.context.metrics
+    for name, failing in (("archive", 1), ("owners", 1), ("chat", 0)):
+        assert f'fivespot_message_destination_failing{{destination="{name}"}} {failing}' in metrics.render().decode()
+    post.refusing = set()
+    (post.secret / "archive").write_text("works")
+    await post.until(CLOSE + 6.1)
+    assert post.counts() == {"chat": 1, BEN: 1, ANA: 1, "archive": 1}
+    assert not any(read_report(state(rig).get()).destinations.values())
+
+
+@pytest.mark.contract("G5")
+async def test_a_retry_does_not_tell_of_a_problem_that_is_over(lab):
+    rig, post = lab
+    lend(rig, 1, ANA, deleteAfterSeconds=600)
+    post.refusing = {ANA}
+    await post.until(CLOSE + 15)
+    post.refusing = set()
+    await post.until(CLOSE + 40)
+    assert post.counts() == {"chat": 2}
+
+
+@pytest.mark.contract("G6")
+@pytest.mark.parametrize("second", [-5, 12, 27, 31, 35, 90])
+async def test_a_crash_loses_no_message_and_repeats_at_most_one_at_each_destination(lab, second):
+    rig, post = lab
+    owners = [ANA, BEN, "cy@example.com"]
+    server = lend(rig, 1, *owners, delete="Never")
+    post.seconds_to_answer = 4
+    await post.until(CLOSE + second / 60)
+    await post.running.kill()
+    await post.until(CLOSE + 3)
+    await post.start()
+    await post.until(CLOSE + 6)
+    before = post.counts()
+    assert before["chat"] <= 2
+    assert sum(before[owner] for owner in owners) <= len(owners) + 1
+    await post.running.kill()
+    let_go(server)
+    await post.until(CLOSE + 8)
+    await post.start()
+    await post.until(CLOSE + 15)
+    assert post.counts() == {recipient: count + 1 for recipient, count in before.items()}
+
+
+@pytest.mark.contract("G6")
+@pytest.mark.parametrize("mishap", ["deleted", "damaged", "forbidden"])
+async def test_messages_go_out_once_whatever_happens_to_the_config_map(lab, mishap):
+    rig, post = lab
+    lend(rig, 1, ANA, delete="Never")
+    await post.until(5)
+    await post.running.kill()
+    if mishap == "deleted":
+        state(rig).delete()
+    elif mishap == "damaged":
+        state(rig).patch(binaryData=dict.fromkeys(state(rig).get()["binaryData"], "AAAA"))
+    else:
+        post.cluster.faults.add(Rule(Fail(403), resource="configmaps"))
+    await post.until(CLOSE)
+    await post.start()
+    await post.until(CLOSE + 20)
+    assert post.counts() == {"chat": 1, ANA: 1}
+
+
+@pytest.mark.contract("G7")
+async def test_a_server_that_flaps_is_capped_and_leaves_room_for_one_that_is_late(lab):
+    rig, post = lab
+    flapping = lend(rig, 1, ANA)
+    lend(rig, 2, ANA, delete="Never")
+    for minute in range(10, 170, 4):
+        await post.until(minute)
+        flapping.annotate({HOLD: "true"})
+        await post.until(minute + 1)
+        flapping.annotate({HOLD: None})
+    await post.until(CLOSE + 1)
+    assert post.counts()["chat"] <= 6 + CLOSE / 15
+    assert post.counts()[ANA] <= 6
+    assert all("lab-2" in inbox[-1].body for inbox in post.inboxes.values())
+
+
+@pytest.mark.contract("G4")
+@pytest.mark.parametrize("away", [False, True])
+async def test_the_author_alone_is_told_once_of_a_booking_that_went_with_its_object(lab, away):
+    rig, post = lab
+    server = lend(rig, 1, ANA, BEN)
+    post.book(server, ANA, 1440, 1500)
+    await post.until(5)
+    if away:
+        await post.running.kill()
+    server.delete()
+    await post.until(20)
+    lend(rig, 1, ANA, BEN)
+    if away:
+        await post.start()
+    await post.until(40)
+    assert post.counts() == {ANA: 1}
+    assert "09:00 on Tuesday 6 January" in post.inboxes[ANA][0].body
+
+
+@pytest.mark.contract("G4")
+@pytest.mark.parametrize("event", ["undone", "undone and deleted", "restored", "renamed", "moved", "new address"])
+async def test_a_booking_that_was_undone_or_lives_on_is_not_lost(lab, event):
+    rig, post = lab
+    await rig.running.kill()
+    server = lend(rig, 1, ANA)
+    annotation = post.book(server, ANA, 1440, 1500)
+    await post.until(1)
+    if event.startswith("undone"):
+        server.annotate({annotation: None})
+    elif event == "moved":
+        server.annotate({"clusterctl.cluster.x-k8s.io/delete-for-move": ""})
+    elif event == "new address":
+        server.edit(infrastructureSpec={"spec": {"address": "192.0.2.99"}})
+    if event not in ("undone", "new address"):
+        force_delete(server)
+    await post.until(1.5)
+    if event in ("restored", "renamed"):
+        post.book(lend(rig, 1, ANA, name="desk-1" if event == "renamed" else ""), ANA, 1440, 1500)
+    await post.until(10)
+    assert post.counts() == {}
