@@ -15,15 +15,20 @@ from typing import Any, Final
 from fivespot.api import ConditionType, Reason, names
 from fivespot.contract import Resolved, read_provider
 from fivespot.contract.reclaim import Reclaim, deciding, with_emergency
-from fivespot.lending.bookings import first_booking
-from fivespot.lending.deadline import Deadline
-from fivespot.lending.health import PATIENCE, Announced, Code, Health, health_of, unreported_lateness
+from fivespot.lending.health import (
+    PATIENCE,
+    Announced,
+    Code,
+    Health,
+    health_of,
+    with_missed_booking,
+)
 from fivespot.lending.kinds import MACHINES, Children, LendableKind, ScheduleId
 from fivespot.lending.pause import Pause, read_pause
 from fivespot.lending.status import Status, read_instant, text_at, value_at
 from fivespot.runtime import Key, Object
 from fivespot.runtime.objects import group_of, rfc3339
-from fivespot.views.wording import problem_line, verdict_word
+from fivespot.views.wording import problem_line, receipt_line, verdict_word
 
 _WARNINGS: Final = (
     "SpecWarnings",
@@ -158,6 +163,10 @@ class LendingSummary:
 
     @property
     def headline(self) -> str:
+        """The state in one line."""
+        return "; ".join(filter(None, (receipt_line(self.health), self._report())))
+
+    def _report(self) -> str:
         """What needs attention and who took it back, else what keeps it as it is, else the controller's message."""
         message = self.status.message
         if self.health.server_in_use and self.health.settled:
@@ -211,14 +220,6 @@ def summarize(kind: LendableKind, obj: Object) -> LendingSummary:
     )
 
 
-def with_missed_booking(health: Health, status: Status, reclaims: Sequence[Reclaim], now: datetime) -> Health:
-    """Add the lateness for a booking that was made while no manager ran, of which status knows nothing."""
-    booking = first_booking(reclaims, now) if reclaims else None
-    if booking is None or not status.has_objects or health.late:
-        return health
-    return health.with_problem(unreported_lateness(Deadline(gone_by=booking.start), now))
-
-
 def with_late_members(lendings: Sequence[LendingSummary]) -> list[LendingSummary]:
     """Return the lendings in their order, with each set late that has a late member among them."""
     late_by_set: dict[Key, list[LendingSummary]] = {}
@@ -246,7 +247,8 @@ def health_json(health: Health) -> dict[str, Any]:
         }
         for each in health.problems
     ]
-    return {"state": health.state.value, "problems": problems}
+    receipt = {} if health.vacated is None else {"vacated": rfc3339(health.vacated)}
+    return {"state": health.state.value, "problems": problems, **receipt}
 
 
 @dataclass(frozen=True, slots=True)
