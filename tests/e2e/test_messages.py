@@ -107,7 +107,15 @@ class Lab:
 
     def doctor(self):
         kubeconfig = self.plane.kubeconfig(self.plane.folder / "doctor.kubeconfig")
-        command = [sys.executable, "-m", "fivespot.cli", "doctor", "messages", "-ojson", f"--kubeconfig={kubeconfig}"]
+        command = [
+            sys.executable,
+            "-m",
+            "fivespot.cli",
+            "doctor",
+            "--check=messages",
+            "-ojson",
+            f"--kubeconfig={kubeconfig}",
+        ]
         [check] = json.loads(subprocess.run(command, stdout=subprocess.PIPE, check=False).stdout)["checks"]
         return [finding["code"] for finding in (*check["findings"], *check.get("notes", ()))]
 

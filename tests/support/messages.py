@@ -1,4 +1,4 @@
-"""The messages in virtual time, under their shipped roles, beside servers that are lent from 00:00 to 03:00."""
+"""The messages in virtual time, under their shipped roles, beside servers that are lent from 00:00 to 01:20."""
 
 from __future__ import annotations
 
@@ -24,8 +24,9 @@ from simulation.fleet import add_schedule
 from support.rig import Rig, in_memory
 
 SHIPPED = list(yaml.safe_load_all((MANIFESTS / "messages" / "messages.yaml").read_text()))
-CLOSE = 180
+CLOSE = 80
 """The minute at which the servers are due back."""
+NEXT_OPENING = 105
 
 
 class Received(NamedTuple):
@@ -99,12 +100,14 @@ async def post_office(cluster: EmbeddedCluster, secret: Path) -> AsyncIterator[P
 
 @asynccontextmanager
 async def night(cluster: EmbeddedCluster, secret: Path) -> AsyncIterator[tuple[Rig, Post]]:
-    """Run the whole system and the messages. A second window lasts from 04:00 to 06:00."""
+    """Run the whole system and the messages. A second window lasts from 01:45 to 06:00."""
     async with EmbeddedSystem(cluster, family=SIMULATED_REMOTE) as system, post_office(cluster, secret) as post:
         await system.add_cluster("default")
-        windows = [{"days": ["mon"], "start": f"0{start}:00", "end": f"0{end}:00"} for start, end in ((0, 3), (4, 6))]
+        hours = {"00:00": "01:20", "01:45": "06:00"}
+        windows = [{"days": ["mon"], "start": start, "end": end} for start, end in hours.items()]
         await add_schedule(system, "nights", timezone="UTC", windows=windows)
         rig = in_memory(system)
+        rig.api.create({"apiVersion": "v1", "kind": "Secret", "metadata": {"name": "key", "namespace": "default"}})
         async with rig.manager() as rig.running:
             await post.start()
             yield rig, post
@@ -116,7 +119,7 @@ def lend(rig: Rig, number: int, *owners: str, name: str = "", **script: Any) -> 
     server.create(
         "nights",
         "TimeBasedSpotSchedule",
-        script={"address": f"192.0.2.{number}", **script},
+        script={"address": f"192.0.2.{number}", "sshKeyRef": {"name": "key"}, **script},
         handback={"deadline": "0s"},
         nodeDrainTimeout="5m",
         **({"owners": {"users": list(owners)}} if owners else {}),

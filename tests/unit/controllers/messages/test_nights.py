@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import asyncio
 from dataclasses import dataclass, replace
 
 import pytest
@@ -11,17 +12,24 @@ from fivespot.lending.health import Code
 from fivespot.lending.owner_words import owner_words
 from fivespot.testing.faults import Fail, Rule
 from harness import SYSTEM_NAMESPACE
-from support.messages import CLOSE, lend, night
+from support.messages import CLOSE, NEXT_OPENING, lend, night
 
 pytestmark = pytest.mark.virtual_time
 
 ANA = "ana@example.com"
 BEN = "ben@example.com"
-HOLD = "5spot.finos.org/paused"
+HOLD = "cluster.x-k8s.io/paused"
 
 
 @pytest.fixture
 async def lab(fivespot_cluster, tmp_path):
+    async with night(fivespot_cluster, tmp_path) as rig_and_post:
+        yield rig_and_post
+
+
+@pytest.fixture
+async def lab_near_close(fivespot_cluster, tmp_path):
+    await asyncio.sleep((CLOSE - 15) * 60)
     async with night(fivespot_cluster, tmp_path) as rig_and_post:
         yield rig_and_post
 
@@ -43,34 +51,36 @@ def state(rig):
 @pytest.mark.contract("G1")
 async def test_an_ordinary_night_sends_nothing_and_neither_does_a_late_start(lab):
     rig, post = lab
-    post.book(lend(rig, 1, ANA), ANA, 60, 90)
+    post.book(lend(rig, 1, ANA), ANA, 20, 30)
     never_up = lend(rig, 2, BEN, create="Never")
-    await post.until(100)
+    await post.until(40)
     assert never_up.state("Late") == ("True", "NotReadyInTime")
     assert post.counts() == {}
     never_up.of(never_up.infrastructure).edit(create="Succeed")
-    await post.until(260)
+    await post.until(NEXT_OPENING + 5)
     assert post.counts() == {}
 
 
 @pytest.mark.contract("G1", "G2", "G3")
-async def test_late_servers_give_one_message_to_the_operators_and_to_each_owner_and_one_when_they_are_back(lab):
-    rig, post = lab
+async def test_late_servers_give_one_message_to_the_operators_and_to_each_owner_and_one_when_they_are_back(
+    lab_near_close,
+):
+    rig, post = lab_near_close
     late = [lend(rig, 1, ANA, "Ana@Example.com", delete="Never"), lend(rig, 2, BEN, "oidc:cy", delete="Never")]
     lend(rig, 3, "dee@example.com")
-    await post.until(CLOSE + 30)
+    await post.until(CLOSE + 10)
     assert post.counts() == {"chat": 1, ANA: 1, BEN: 1}
     [operators] = post.inboxes["chat"]
     [ana] = post.inboxes[ANA]
     assert CLOSE < operators.minute < CLOSE + 1
     assert all(part in operators.body for part in ("lab-1", "192.0.2.1", ANA, "lab-2", "oidc:cy", "desk 12"))
-    assert all(part in ana.body for part in (*owner_words(Code.LATE, "12:00 on Monday 5 January"), "desk 12"))
+    assert all(part in ana.body for part in (*owner_words(Code.LATE, "10:20 on Monday 5 January"), "desk 12"))
     assert "lab-2" not in ana.body
     assert "lab-3" not in operators.body
     let_go(late[0])
-    await post.until(CLOSE + 30.5)
+    await post.until(CLOSE + 10.5)
     let_go(late[1])
-    await post.until(CLOSE + 80)
+    await post.until(NEXT_OPENING + 5)
     assert post.titles("chat") == ["2 servers are late", "2 servers are back"]
     assert post.titles(BEN) == ["Your server lab-2 is late", "Your server lab-2 is back"]
 
@@ -83,7 +93,7 @@ async def test_an_owner_hears_of_a_risk_only_in_the_last_hour(lab):
     await post.until(10)
     for server in (kept, released):
         server.annotate({HOLD: "true"})
-    await post.until(60)
+    await post.until(15)
     released.annotate({HOLD: None})
     await post.until(CLOSE + 5)
     assert [int(each.minute) for each in post.inboxes[ANA]] == [CLOSE - 60, CLOSE]
@@ -96,19 +106,19 @@ async def test_an_owner_hears_of_a_risk_only_in_the_last_hour(lab):
 
 
 @pytest.mark.contract("G1", "G2")
-async def test_a_return_that_is_not_confirmed_ends_when_the_server_has_joined_again(lab):
-    rig, post = lab
+async def test_a_return_that_is_not_confirmed_ends_when_the_server_has_joined_again(lab_near_close):
+    rig, post = lab_near_close
     server = lend(rig, 1, ANA)
-    await post.until(100)
+    await post.until(CLOSE - 10)
     server.of(server.infrastructure).edit(node={"ready": False})
-    await post.until(260)
+    await post.until(NEXT_OPENING + 5)
     assert post.titles(ANA) == ["Your server lab-1 is not confirmed as back", "Your server lab-1 is lent again"]
-    assert post.inboxes["chat"][1].minute > 240
+    assert post.inboxes["chat"][1].minute > NEXT_OPENING
 
 
 @pytest.mark.contract("G2")
-async def test_a_late_server_whose_object_is_deleted_is_not_said_to_be_back(lab):
-    rig, post = lab
+async def test_a_late_server_whose_object_is_deleted_is_not_said_to_be_back(lab_near_close):
+    rig, post = lab_near_close
     server = lend(rig, 1, ANA, delete="Never")
     await post.until(CLOSE + 5)
     force_delete(server)
@@ -119,14 +129,16 @@ async def test_a_late_server_whose_object_is_deleted_is_not_said_to_be_back(lab)
 
 @pytest.mark.contract("G1", "G2")
 @pytest.mark.parametrize("node_ready", [True, False])
-async def test_a_deadline_that_passes_under_a_dead_controller_is_told_and_the_next_window_ends_nothing(lab, node_ready):
-    rig, post = lab
+async def test_a_deadline_that_passes_under_a_dead_controller_is_told_and_the_next_window_ends_nothing(
+    lab_near_close, node_ready
+):
+    rig, post = lab_near_close
     server = lend(rig, 1, ANA)
-    await post.until(50)
+    await post.until(CLOSE - 12)
     server.of(server.infrastructure).edit(node={"ready": node_ready})
-    await post.until(60)
+    await post.until(CLOSE - 10)
     await rig.running.kill()
-    await post.until(260)
+    await post.until(NEXT_OPENING + 5)
     assert post.counts() == {"chat": 1, ANA: 1}
     assert CLOSE < post.inboxes[ANA][0].minute < CLOSE + 2
 
@@ -138,7 +150,7 @@ async def test_a_booking_that_a_dead_controller_has_missed_does_not_end_by_expir
     await post.until(10)
     await rig.running.kill()
     post.book(server, ANA, 20, 30)
-    await post.until(60)
+    await post.until(35)
     [late] = post.inboxes[ANA]
     assert "09:20" in late.body
 
@@ -165,8 +177,8 @@ def blindness_of(post):
 
 
 @pytest.mark.contract("G2")
-async def test_a_cache_that_cannot_be_filled_ends_nothing(lab):
-    rig, post = lab
+async def test_a_cache_that_cannot_be_filled_ends_nothing(lab_near_close):
+    rig, post = lab_near_close
     post.book(lend(rig, 1, ANA, delete="Never"), ANA, 900, 960)
     await post.until(CLOSE + 5)
     await post.running.kill()
@@ -181,19 +193,19 @@ async def test_a_cache_that_cannot_be_filled_ends_nothing(lab):
     assert not read_report(state(rig).get()).unreadable
 
 
-async def test_a_broken_watch_does_not_make_a_punctual_server_late(lab):
-    rig, post = lab
+async def test_a_broken_watch_does_not_make_a_punctual_server_late(lab_near_close):
+    rig, post = lab_near_close
     blindness = blindness_of(post)
     lend(rig, 1, ANA)
-    await post.until(CLOSE - 20)
+    await post.until(CLOSE - 9)
     blindness.on = True
     await post.until(CLOSE + 10)
     assert post.counts() == {}
 
 
 @pytest.mark.contract("G5")
-async def test_a_destination_that_hangs_or_fails_delays_no_other_and_is_retried(lab):
-    rig, post = lab
+async def test_a_destination_that_hangs_or_fails_delays_no_other_and_is_retried(lab_near_close):
+    rig, post = lab_near_close
     lend(rig, 1, ANA, BEN, delete="Never")
     (post.secret / "archive").write_text("hangs")
     post.refusing = {ANA}
@@ -211,20 +223,20 @@ async def test_a_destination_that_hangs_or_fails_delays_no_other_and_is_retried(
 
 
 @pytest.mark.contract("G5")
-async def test_a_retry_does_not_tell_of_a_problem_that_is_over(lab):
-    rig, post = lab
+async def test_a_retry_does_not_tell_of_a_problem_that_is_over(lab_near_close):
+    rig, post = lab_near_close
     lend(rig, 1, ANA, deleteAfterSeconds=600)
     post.refusing = {ANA}
     await post.until(CLOSE + 15)
     post.refusing = set()
-    await post.until(CLOSE + 40)
+    await post.until(CLOSE + 20)
     assert post.counts() == {"chat": 2}
 
 
 @pytest.mark.contract("G6")
 @pytest.mark.parametrize("second", [-5, 12, 27, 31, 35, 90])
-async def test_a_crash_loses_no_message_and_repeats_at_most_one_at_each_destination(lab, second):
-    rig, post = lab
+async def test_a_crash_loses_no_message_and_repeats_at_most_one_at_each_destination(lab_near_close, second):
+    rig, post = lab_near_close
     owners = [ANA, BEN, "cy@example.com"]
     server = lend(rig, 1, *owners, delete="Never")
     post.seconds_to_answer = 4
@@ -246,10 +258,10 @@ async def test_a_crash_loses_no_message_and_repeats_at_most_one_at_each_destinat
 
 @pytest.mark.contract("G6")
 @pytest.mark.parametrize("mishap", ["deleted", "damaged", "forbidden"])
-async def test_messages_go_out_once_whatever_happens_to_the_config_map(lab, mishap):
-    rig, post = lab
+async def test_messages_go_out_once_whatever_happens_to_the_config_map(lab_near_close, mishap):
+    rig, post = lab_near_close
     lend(rig, 1, ANA, delete="Never")
-    await post.until(5)
+    await post.until(CLOSE - 5)
     await post.running.kill()
     if mishap == "deleted":
         state(rig).delete()
@@ -268,7 +280,7 @@ async def test_a_server_that_flaps_is_capped_and_leaves_room_for_one_that_is_lat
     rig, post = lab
     flapping = lend(rig, 1, ANA)
     lend(rig, 2, ANA, delete="Never")
-    for minute in range(10, 170, 4):
+    for minute in range(5, 70, 4):
         await post.until(minute)
         flapping.annotate({HOLD: "true"})
         await post.until(minute + 1)
@@ -289,11 +301,11 @@ async def test_the_author_alone_is_told_once_of_a_booking_that_went_with_its_obj
     if away:
         await post.running.kill()
     server.delete()
-    await post.until(20)
+    await post.until(15)
     lend(rig, 1, ANA, BEN)
     if away:
         await post.start()
-    await post.until(40)
+    await post.until(20)
     assert post.counts() == {ANA: 1}
     assert "09:00 on Tuesday 6 January" in post.inboxes[ANA][0].body
 
