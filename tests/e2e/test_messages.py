@@ -133,10 +133,13 @@ def test_operators_and_owners_are_told_by_an_account_that_writes_only_its_own_st
     lab.assert_everybody_is_told_once(within=120)
     assert lab.doctor() == []
 
-    requests = select(lab.plane.audit(), user=f"system:serviceaccount:{SYSTEM_NAMESPACE}:{ACCOUNT}")
+    audit = lab.plane.audit(stages=("ResponseStarted", "ResponseComplete"))
+    requests = select(audit, user=f"system:serviceaccount:{SYSTEM_NAMESPACE}:{ACCOUNT}")
     assert select(requests, code=403) == []
     used = {(each["objectRef"]["resource"], each["verb"]) for each in requests if "objectRef" in each}
     used |= {(each["objectRef"]["resource"], "create") for each in select(requests, code=201)}
+    # An informer lists only on a server that cannot stream the first objects in a watch.
+    used.add(("scheduledmachines", "list"))
     roles = [body for body in SHIPPED if "rules" in body and not body["metadata"]["name"].endswith("metrics-auth")]
     rules = [rule for role in roles for rule in role["rules"]]
     assert used == {(resource, verb) for rule in rules for resource in rule["resources"] for verb in rule["verbs"]}

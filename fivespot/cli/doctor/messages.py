@@ -6,6 +6,7 @@ from contextlib import suppress
 from typing import Final
 
 from fivespot.contract import clean
+from fivespot.controllers.messages.destinations import OWNERS
 from fivespot.controllers.messages.ledger import REPORT_INTERVAL, Report, read_report
 from fivespot.runtime import ForbiddenError, GroupKind, Key, Selector
 from fivespot.runtime.objects import rfc3339
@@ -58,11 +59,12 @@ def _judge(report: Report, messenger: DeployedManager, result: CheckResult) -> N
         result.error("MessagesBlind", problem, "Nobody is told of them until it can. Apply its shipped role again.")
     for name, failure in report.destinations.items():
         if failure:
+            command = "fivespot test-message" + (" --owner YOUR_ADDRESS" if name == OWNERS else "")
             result.error(
                 "DestinationFailing",
                 clean(f"messages to the Secret's key {name} fail: {failure}", 768),
                 "Check that key, and the egress of the NetworkPolicy (the chart's messages.egress). To try it:",
-                f"kubectl -n {messenger.account.namespace} exec deploy/{messenger.deployment} -- fivespot test-message",
+                f"kubectl -n {messenger.account.namespace} exec deploy/{messenger.deployment} -- {command}",
             )
     if report.owner_domains and report.unmailed_servers:
         result.note(

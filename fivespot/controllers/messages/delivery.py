@@ -4,9 +4,10 @@ from __future__ import annotations
 
 import logging
 import re
+import warnings
 from collections import defaultdict
 from threading import Semaphore
-from typing import Final
+from typing import Any, Final
 
 import apprise
 
@@ -17,6 +18,8 @@ from .wording import Message
 
 _MAIL_SCHEMES: Final = ("mailto://", "mailtos://")
 _LONGEST_BODY: Final = 12_000
+_READ_SECONDS: Final = 30.0
+"""The library waits 4 seconds for an answer. A webhook that is slower would get its message again with every retry."""
 _THREADS_PER_DESTINATION: Final = 4
 """A server that answers byte by byte outlasts every socket timeout, and a thread cannot be ended from outside."""
 
@@ -47,6 +50,10 @@ class AppriseSender:
         for name in (apprise.LOGGER_NAME, "urllib3"):
             logging.getLogger(name).propagate = False
         logging.getLogger(apprise.LOGGER_NAME).setLevel(logging.DEBUG)
+        # The first URL would load all plugins in a thread, beside the renewals of the Lease. That of mail imports a
+        # module that Python 3.11 and 3.12 warn of.
+        with warnings.catch_warnings(action="ignore", category=DeprecationWarning):
+            apprise.NotificationManager().load_modules()
         # With a timeout of its own, the library would use a shared pool of threads, for which the process waits at
         # its exit. Without a storage path and plugin paths, it writes no file and loads only its own plugins.
         self._asset = apprise.AppriseAsset(
@@ -95,9 +102,7 @@ class AppriseSender:
         try:
             service = apprise.Apprise.instantiate(url, asset=self._asset)
             if service is not None and mailbox is not None:
-                # The address is an argument beside the parsed URL, where it cannot become a host or an option.
-                arguments = (service.parse_url(url) or {}) | {"targets": [mailbox], "cc": None, "bcc": None}
-                service = apprise.Apprise.instantiate(arguments, asset=self._asset)
+                _address_to(service, mailbox)
         except Exception:
             # Each plugin has a parser of its own, whose errors may quote the URL.
             service = None
@@ -105,6 +110,7 @@ class AppriseSender:
             raise _UnusableUrl("apprise does not accept its URL; check the scheme, the tokens, and from= of a mail")
         # With ?optional=yes the library would report a failure as a success.
         service.optional = False
+        service.socket_read_timeout = max(service.socket_read_timeout, _READ_SECONDS)
         return service
 
     def _notify(self, service: apprise.NotifyBase, message: Message) -> Outcome:
@@ -120,6 +126,19 @@ class AppriseSender:
             log = "\n".join(entry.message for entry in result.logs() if "Payload" not in entry.message)
         # One wrong address in a URL must not send the same message to the others with every retry.
         return Outcome(delivered=_PARTLY_DELIVERED.search(log) is not None, failure=_failure_in(log))
+
+
+def _address_to(service: apprise.NotifyBase, mailbox: str) -> None:
+    """Replace all recipients of a mail by one address.
+
+    The address passes none of the library's parsers. In a URL it could become an option, and even the argument
+    ``targets`` reads o'neil@example.com as the name "o" and somebody else's address.
+    """
+    # These are changed in place, so that a release which renames them fails instead of mailing the URL's recipients.
+    mail: Any = service
+    mail.targets[:] = [(False, mailbox)]
+    mail.cc.clear()
+    mail.bcc.clear()
 
 
 def _failure_in(log: str) -> str:

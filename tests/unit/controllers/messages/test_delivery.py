@@ -103,6 +103,7 @@ def assert_only_text(payload):
 async def test_users_text_stays_text_in_a_mail_a_webhook_and_slack(mail, webhook, monkeypatch):
     monkeypatch.setattr(NotifySlack, "webhook_url", f"http://{webhook.address}")
     slack = "slack://T1JJ3T3L2/A1BRTD4JD/TIiajkdnlazkcOXrIdevi7FQ"
+    AppriseSender()
     # The library may load its plugins anew, and then the test must not reach the real Slack.
     assert apprise.Apprise.instantiate(slack).webhook_url == f"http://{webhook.address}"
     for url in (mail.url, f"json://{webhook.address}", slack, f"{slack}?blocks=yes"):
