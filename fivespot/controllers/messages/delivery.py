@@ -53,7 +53,7 @@ class AppriseSender:
         # The first URL would load all plugins in a thread, beside the renewals of the Lease. That of mail imports a
         # module that Python 3.11 and 3.12 warn of.
         with warnings.catch_warnings(action="ignore", category=DeprecationWarning):
-            apprise.NotificationManager().load_modules()
+            apprise.NotificationManager().load_modules()  # type: ignore[no-untyped-call]
         # With a timeout of its own, the library would use a shared pool of threads, for which the process waits at
         # its exit. Without a storage path and plugin paths, it writes no file and loads only its own plugins.
         self._asset = apprise.AppriseAsset(

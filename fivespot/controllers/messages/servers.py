@@ -12,6 +12,7 @@ import msgspec
 
 from fivespot.contract import clean
 from fivespot.contract.reclaim import Reclaim, read_reclaims
+from fivespot.lending.bookings import MAX_RECLAIMS
 from fivespot.lending.health import Health, health_of, with_missed_booking
 from fivespot.lending.owners import owners_of
 from fivespot.lending.servers import Server, server_of
@@ -21,6 +22,8 @@ from fivespot.runtime.objects import Key, Object, Projection
 from .settings import MessageSettings
 
 _DELETE_FOR_MOVE: Final = "clusterctl.cluster.x-k8s.io/delete-for-move"
+_MOST_BOOKINGS: Final = 4 * MAX_RECLAIMS
+"""Commands keep to the limit, apart from expired reclaims. A tenant with kubectl can write thousands."""
 _OWNERS_NAMED: Final = 4
 _NAME_BYTES: Final = 80
 
@@ -116,7 +119,7 @@ def read_server(obj: Object, settings: MessageSettings) -> LentServer:
         reclaims=reclaims,
         bookings={
             reclaim.key: (reclaim, mailbox)
-            for reclaim in reclaims
+            for reclaim in reclaims[-_MOST_BOOKINGS:]
             if (mailbox := settings.mailbox_of(reclaim.author or reclaim.by))
         },
         moved=_DELETE_FOR_MOVE in obj.head.annotations,

@@ -12,7 +12,7 @@ from fivespot.runtime import ConfigError
 def test_a_tool_is_installed_again_with_the_extras_that_it_has(monkeypatch, tmp_path, marker, installer):
     (tmp_path / marker).touch()
     monkeypatch.setattr(sys, "prefix", str(tmp_path))
-    for module in ("openpyxl", "matplotlib", "opentelemetry", "pytest_asyncio", "cryptography", "uvloop"):
+    for module in ("openpyxl", "apprise", "matplotlib", "opentelemetry", "pytest_asyncio", "cryptography", "uvloop"):
         monkeypatch.setitem(sys.modules, module, None)
     with pytest.raises(ConfigError, match=rf'{installer} install --force "\.\[demo,xlsx\]"'):
         require_modules("openpyxl", extra="xlsx")

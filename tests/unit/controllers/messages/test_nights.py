@@ -10,6 +10,7 @@ import pytest
 from fivespot.controllers.messages.ledger import read_report
 from fivespot.lending.health import Code
 from fivespot.lending.owner_words import owner_words
+from fivespot.runtime import ElectionSettings, ManagerSettings
 from fivespot.testing.faults import Fail, Rule
 from harness import SYSTEM_NAMESPACE
 from support.messages import CLOSE, NEXT_OPENING, lend, night
@@ -153,6 +154,37 @@ async def test_a_booking_that_a_dead_controller_has_missed_does_not_end_by_expir
     await post.until(35)
     [late] = post.inboxes[ANA]
     assert "09:20" in late.body
+
+
+@pytest.mark.contract("G2")
+async def test_a_removal_that_is_stuck_into_the_next_window_ends_only_when_the_server_is_lent_again(lab_near_close):
+    rig, post = lab_near_close
+    server = lend(rig, 1, ANA, delete="Never")
+    await post.until(NEXT_OPENING + 5)
+    assert post.counts() == {"chat": 1, ANA: 1}
+    let_go(server)
+    await post.until(NEXT_OPENING + 12)
+    assert post.titles(ANA)[1:] == ["Your server lab-1 is lent again"]
+
+
+@pytest.mark.contract("G6")
+async def test_of_two_replicas_one_sends_and_the_other_goes_on_where_it_died(lab_near_close):
+    rig, post = lab_near_close
+    server = lend(rig, 1, ANA, delete="Never")
+    await post.running.kill()
+    await post.until(CLOSE - 1)
+    replicas = []
+    for pod in ("a", "b"):
+        election = ElectionSettings(SYSTEM_NAMESPACE, "5spot-messages-leader", pod, "members", create_by_name=True)
+        await post.start(settings=ManagerSettings(election=election))
+        replicas.append(post.running)
+    await post.until(CLOSE + 1)
+    [leader] = (replica for replica in replicas if replica.manager.leading)
+    await leader.kill()
+    await post.until(CLOSE + 3)
+    let_go(server)
+    await post.until(CLOSE + 6)
+    assert post.titles(ANA) == ["Your server lab-1 is late", "Your server lab-1 is back"]
 
 
 @dataclass
