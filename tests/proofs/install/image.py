@@ -120,6 +120,7 @@ def _run(cluster: BareCluster) -> Facts:
     assert leader.python("import os; print(os.statvfs('/').f_flag & os.ST_RDONLY)") == "1"
     yield "Confinement", "uid 65534, no capabilities, read-only root; admitted by Pod Security `restricted`"
     leader.python(_IMPORT_PROVIDERS)
+    leader.python("from fivespot.controllers.messages.delivery import AppriseSender; AppriseSender()")
     yield "Completeness", f"all providers import, and all {leader.python(_LOAD_EXTENSIONS)} extension modules load"
 
     machine = SwitchedMachine(cluster, namespace)
