@@ -171,6 +171,7 @@ def test_doctor_finds_a_fault_of_each_sort(own_environment: Callable[..., Enviro
             "surplus": [],
             "policies": ["PolicyNotInForce"],
             "clock": ["ManagerClockSkew"],
+            "messages": [],
             "providers": ["ProviderSilent", "ScheduleNotReady"],
             "keys": [],
             "machines": ["MachineFailed"],
