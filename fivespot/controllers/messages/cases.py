@@ -15,7 +15,7 @@ from fivespot.lending.health import Health, Problem, State
 from fivespot.lending.owner_words import return_problem
 
 from .ledger import ENDINGS, Booking, Case, Ledger, News
-from .servers import Fleet, LentServer
+from .servers import Fleet, WatchedServer
 
 _GIVE_UP_AFTER: Final = timedelta(days=3)
 """For an ending or a lost booking that cannot be delivered. It outlasts a mail server that is away for a weekend."""
@@ -51,7 +51,7 @@ def _while_stale(case: Case, now: datetime) -> Case:
     return _with_news(case, None, now) if case.news in ENDINGS else case
 
 
-def _problem_cases(known: list[Case], servers: list[LentServer], now: datetime) -> Iterator[Case]:
+def _problem_cases(known: list[Case], servers: list[WatchedServer], now: datetime) -> Iterator[Case]:
     unseen = {case.key: case for case in known}
     for server in servers:
         case = unseen.pop(server.key, None)
@@ -65,19 +65,22 @@ def _problem_cases(known: list[Case], servers: list[LentServer], now: datetime) 
         yield _with_news(case, News.DELETED, now)
 
 
-def _with_problem(case: Case | None, server: LentServer, health: Health, problem: Problem, now: datetime) -> Case:
+def _with_problem(case: Case | None, server: WatchedServer, health: Health, problem: Problem, now: datetime) -> Case:
     news = News(problem.code)
     due = health.deadline.gone_by
     if news is News.LATE and (due is None or due > now):
         # A shutdown without a deadline, or a booking that status does not know of, is late since the problem began.
         due = problem.since
+    address = server.address
+    if news is News.NOT_CONFIRMED:
+        address = server.unconfirmed_addresses or address
     return Case(
         namespace=server.key.namespace,
         name=server.key.name,
         uid=server.uid,
         news=news,
         since=case.since if case is not None and case.news is news else now,
-        address=server.address,
+        address=address,
         owners=server.owners,
         mailboxes=server.mailboxes,
         problem=news,
@@ -94,7 +97,7 @@ def _shortened(message: str) -> str:
     return f"{message[:_DETAIL_LENGTH].rsplit(' ', 1)[0]} …"
 
 
-def _ending(case: Case, server: LentServer, health: Health) -> News | None:
+def _ending(case: Case, server: WatchedServer, health: Health) -> News | None:
     """Return how a problem has ended that the server no longer has; None while that is not known."""
     # Under a dead controller a missed booking expires, and the problem with it, although nothing has happened.
     if server.status_checksum == case.status_checksum or not health.current:
@@ -107,7 +110,7 @@ def _ending(case: Case, server: LentServer, health: Health) -> News | None:
     return None
 
 
-def _booking_cases(known: list[Case], servers: list[LentServer], fleet: Fleet, now: datetime) -> Iterator[Case]:
+def _booking_cases(known: list[Case], servers: list[WatchedServer], fleet: Fleet, now: datetime) -> Iterator[Case]:
     unseen = {case.id: case for case in known if case.booking is not None}
     booked: set[tuple[str, str, str]] = set()
     for server in servers:

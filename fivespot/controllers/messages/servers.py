@@ -14,9 +14,10 @@ from fivespot.contract import clean
 from fivespot.contract.reclaim import Reclaim, read_reclaims
 from fivespot.lending.bookings import MAX_RECLAIMS
 from fivespot.lending.health import Health, health_of, with_missed_booking
+from fivespot.lending.host_status import read_unconfirmed
 from fivespot.lending.owners import owners_of
-from fivespot.lending.servers import Server, server_of
-from fivespot.lending.status import Status, mapping_at, text_at
+from fivespot.lending.servers import Server, read_server, server_of
+from fivespot.lending.status import Status, mapping_at
 from fivespot.runtime.objects import Key, Object, Projection
 
 from .settings import MessageSettings
@@ -24,7 +25,7 @@ from .settings import MessageSettings
 _DELETE_FOR_MOVE: Final = "clusterctl.cluster.x-k8s.io/delete-for-move"
 _MOST_BOOKINGS: Final = 4 * MAX_RECLAIMS
 """Commands keep to the limit, apart from expired reclaims. A tenant with kubectl can write thousands."""
-_OWNERS_NAMED: Final = 4
+_MOST_NAMED: Final = 4
 _NAME_BYTES: Final = 80
 
 
@@ -53,9 +54,10 @@ PROJECTION: Final = Projection.fields("messages", _ScheduledMachine)
 
 
 @dataclass(frozen=True, slots=True)
-class LentServer:
+class WatchedServer:
     """One version of a ScheduledMachine.
 
+    :param unconfirmed_addresses: where jobs may still run. The spec may name another address by now.
     :param owners: the users and groups, as a message names them.
     :param mailboxes: the addresses of those owners who get mail.
     :param bookings: the reclaims whose authors get mail, each with that address, by the key of their annotation.
@@ -66,6 +68,7 @@ class LentServer:
     uid: str
     identity: Server | None
     address: str
+    unconfirmed_addresses: str
     owners: str
     mailboxes: tuple[str, ...]
     status: Status
@@ -88,9 +91,9 @@ class Fleet:
     :param just_deleted: the last versions, by uid, of the objects that were deleted since the previous instant.
     """
 
-    servers: Mapping[Key, LentServer]
+    servers: Mapping[Key, WatchedServer]
     readable: Mapping[str | None, bool]
-    just_deleted: Mapping[str, LentServer] = field(default_factory=dict)
+    just_deleted: Mapping[str, WatchedServer] = field(default_factory=dict)
 
     def watches(self, namespace: str) -> bool:
         return None in self.readable or namespace in self.readable
@@ -99,18 +102,21 @@ class Fleet:
         return self.readable.get(None, False) or self.readable.get(namespace, False)
 
 
-def read_server(obj: Object, settings: MessageSettings) -> LentServer:
+def read_watched(obj: Object, settings: MessageSettings) -> WatchedServer:
     """Read an object in :data:`PROJECTION`."""
     body = obj.decode(truncate=True)
     spec = mapping_at(body, "spec")
     status = Status(body.get("status"))
     owners = owners_of(spec)
     reclaims = tuple(read_reclaims(obj.head.annotations))
-    return LentServer(
+    identity = server_of(spec)
+    unconfirmed = {_address(read_server(each.server)) or each.provider_id for each in read_unconfirmed(status.raw)}
+    return WatchedServer(
         key=obj.key,
         uid=obj.head.uid,
-        identity=server_of(spec),
-        address=clean(text_at(spec, "infrastructureSpec", "spec", "address") or text_at(spec, "hostID"), _NAME_BYTES),
+        identity=identity,
+        address=_address(identity),
+        unconfirmed_addresses=_listed(sorted(unconfirmed - {""})),
         owners=_listed([*owners.users, *(f"group {group}" for group in owners.groups)]),
         mailboxes=tuple(dict.fromkeys(filter(None, map(settings.mailbox_of, owners.users)))),
         status=status,
@@ -126,6 +132,10 @@ def read_server(obj: Object, settings: MessageSettings) -> LentServer:
     )
 
 
+def _address(server: Server | None) -> str:
+    return "" if server is None else clean(server.endpoint.removesuffix(":22") or server.host_id, _NAME_BYTES)
+
+
 def _listed(names: list[str]) -> str:
-    shown = ", ".join(clean(name, _NAME_BYTES) for name in names[:_OWNERS_NAMED])
-    return f"{shown} and {len(names) - _OWNERS_NAMED} more" if len(names) > _OWNERS_NAMED else shown
+    shown = ", ".join(clean(name, _NAME_BYTES) for name in names[:_MOST_NAMED])
+    return f"{shown} and {len(names) - _MOST_NAMED} more" if len(names) > _MOST_NAMED else shown

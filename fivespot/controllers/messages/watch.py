@@ -7,7 +7,7 @@ from fivespot.lending.kinds import SCHEDULED_MACHINES
 from fivespot.runtime.cache import Cache
 from fivespot.runtime.objects import Change, ChangeType, Key
 
-from .servers import PROJECTION, Fleet, LentServer, read_server
+from .servers import PROJECTION, Fleet, WatchedServer, read_watched
 from .settings import MessageSettings
 
 
@@ -16,8 +16,8 @@ class FleetWatch:
 
     def __init__(self, cache: Cache, settings: MessageSettings) -> None:
         self._settings = settings
-        self._servers: dict[Key, LentServer] = {}
-        self._just_deleted: dict[str, LentServer] = {}
+        self._servers: dict[Key, WatchedServer] = {}
+        self._just_deleted: dict[str, WatchedServer] = {}
         self._informer = cache.informer(SCHEDULED_MACHINES, projection=PROJECTION)
         self._informer.subscribe(self._note_change)
 
@@ -37,7 +37,7 @@ class FleetWatch:
         return "" if status.error_since is None else clean(str(status.last_error), 512)
 
     def _note_change(self, change: Change) -> None:
-        server = read_server(change.object, self._settings)
+        server = read_watched(change.object, self._settings)
         if change.type is ChangeType.DELETED:
             self._servers.pop(change.key, None)
             self._just_deleted[server.uid] = server

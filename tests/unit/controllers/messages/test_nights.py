@@ -187,6 +187,17 @@ async def test_of_two_replicas_one_sends_and_the_other_goes_on_where_it_died(lab
     assert post.titles(ANA) == ["Your server lab-1 is late", "Your server lab-1 is back"]
 
 
+async def test_a_return_that_is_not_confirmed_names_the_address_that_was_lent(lab_near_close):
+    rig, post = lab_near_close
+    server = lend(rig, 1, ANA)
+    await post.until(CLOSE - 10)
+    server.of(server.infrastructure).edit(node={"ready": False})
+    server.edit(infrastructureSpec={"spec": {"address": "192.0.2.99"}})
+    await post.until(CLOSE + 2)
+    [mail] = post.inboxes[ANA]
+    assert "(192.0.2.1)" in mail.body
+
+
 @dataclass
 class Blindness:
     """Fails the reads of the messages while it is on. Their watches are short, so that an open one ends too."""
