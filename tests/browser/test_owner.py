@@ -8,6 +8,7 @@ from playwright.sync_api import expect
 from browser.pages import PHONE, expect_at, press, screenshot, server, violations
 from browser.site import open_site
 from fivespot.api import names
+from fivespot.contract.reclaim import read_reclaims
 from fivespot.lending.bookings import new_reclaim
 from fivespot.lending.kinds import SCHEDULED_MACHINES
 from fivespot.lending.pause import Pause
@@ -147,3 +148,28 @@ def test_a_held_server_that_is_back_is_lent_again_after_the_end_of_the_hold(site
     expect(server(page, "desk-1")).to_contain_text("YoursIt will be lent again at 22:00 today.")
     expect(server(page, "desk-2")).to_contain_text("YoursIt will be lent again at 19:00 tomorrow.")
     expect(server(page, "desk-3")).to_contain_text("YoursLending is turned off")
+
+
+def reclaims_of_ana(site, name):
+    stored = site.call(site.client.get, SCHEDULED_MACHINES, Key("default", name))
+    return [each for each in read_reclaims(stored.head.annotations) if each.is_by("ana")]
+
+
+@pytest.mark.parametrize(
+    ("hours_in_berlin", "viewers_zone", "kept_until"),
+    [
+        ([("22:00", "01:00"), ("02:30", "05:00")], "Europe/Berlin", november(27, 4)),
+        ([("20:00", "06:00")], "Pacific/Auckland", november(27, 5)),
+        ([("10:00", "16:00")], "Europe/Berlin", november(27, 6)),
+    ],
+)
+def test_the_night_after_a_day_is_kept_wherever_it_lies(site, visit, hours_in_berlin, viewers_zone, kept_until):
+    windows = [{"days": ["mon-sun"], "start": start, "end": end} for start, end in hours_in_berlin]
+    site.call(edit, site.client, HOURS, "default/nights", {"spec": {"windows": windows}})
+    site.start_ui(act_as=lambda *_: nullcontext(site.client))
+    page = visit(site.address("view=mine"), timezone_id=viewers_zone)
+    press(server(page, "desk-1"), "Keep it on")
+    page.get_by_label("Thursday 26 November").check()
+    page.get_by_role("dialog").get_by_role("button", name="Keep it").click()
+    expect(server(page, "desk-1")).to_contain_text("Kept")
+    assert [each.until for each in reclaims_of_ana(site, "desk-1")] == [kept_until]

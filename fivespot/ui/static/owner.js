@@ -86,7 +86,7 @@ function takeBack(server, { zone, now }) {
 }
 
 function keep(server, view) {
-  const { zone, now } = view;
+  const { zone } = view;
   const offered = days(server, view);
   const cell = ({ start, lent, kept, remark }, index) => {
     const { weekday, day, month } = zone.parts(start);
@@ -115,7 +115,7 @@ function keep(server, view) {
     ],
     spans(form) {
       const chosen = offered.filter(({ start }) => form.getAll("day").includes(`${start}`));
-      return spansOf(server, chosen, form.has("night"), now);
+      return spansOf(server, chosen, form.has("night"), view);
     },
   };
 }

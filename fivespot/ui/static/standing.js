@@ -3,9 +3,12 @@
 import { isForeseen, isFrozen, reclaimsAhead } from "./model.js";
 import { problemOf } from "./problems.js";
 import { foresight } from "./segments.js";
-import { DAY, HOUR } from "./time.js";
+import { DAY, HOUR, zoneOf } from "./time.js";
 
 const DAYS_OFFERED = 28;
+/** From midnight, the time before which a lending has to begin to belong to the night, and the latest end of a night. */
+const MORNING = 7 * HOUR;
+const NOON = 12 * HOUR;
 const ASK = "Please tell the people who run the cluster.";
 
 export const owns = ({ user, groups }, { owners }) =>
@@ -119,7 +122,7 @@ export function days(server, { zone, now }) {
   return edges.slice(first, first + DAYS_OFFERED).map((start, index) => {
     const end = edges[first + index + 1];
     const from = Math.max(start, now);
-    const noon = start + 12 * HOUR;
+    const noon = start + NOON;
     return {
       start,
       end,
@@ -130,18 +133,34 @@ export function days(server, { zone, now }) {
   });
 }
 
+/** When the night after a day is over. The viewer may mean their own night or the server's, so both are kept. */
+function endOfNight(server, dayEnd, { zone, now }) {
+  const wallClock = dayEnd + zone.offset(dayEnd);
+  const ends = enabledNames(server, now).flatMap(({ parent }) => {
+    const midnights = [dayEnd, zoneOf(parent.outlook?.zone || zone.name).instant(wallClock)];
+    const { windows } = foresight(parent, now);
+    return midnights.flatMap((midnight) =>
+      windows
+        .filter(([opens, closes]) => opens < midnight + MORNING && closes > midnight)
+        .map(([, closes]) => Math.min(closes, midnight + NOON)),
+    );
+  });
+  // A night in which no lending is foreseen is kept all the same, because the schedule may change.
+  const end = Math.max(...ends);
+  return end > dayEnd ? end : zone.instant(wallClock + MORNING);
+}
+
 /** The reservations for some days, one for each run of them. With `night`, each lasts until that night's lending ends. */
-export function spansOf(server, chosen, night, now) {
+export function spansOf(server, chosen, night, view) {
   const runs = [];
   for (const { start, end } of chosen) {
     if (runs.at(-1)?.until === start) runs.at(-1).until = end;
     else runs.push({ start, until: end });
   }
-  const windows = openTimes(server, now);
-  return runs.map(({ start, until }) => {
-    const close = night && windows.find(([opens, closes]) => opens <= until && until < closes)?.[1];
-    return { ...(start > now && { start }), until: close ? Math.min(close, until + 12 * HOUR) : until };
-  });
+  return runs.map(({ start, until }) => ({
+    ...(start > view.now && { start }),
+    until: night ? endOfNight(server, until, view) : until,
+  }));
 }
 
 /** A reservation in words, such as "from the start of Thursday until 07:00 on Friday". */

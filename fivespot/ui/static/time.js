@@ -34,6 +34,11 @@ class Zone {
     return this.#offsets.get(quarter);
   }
 
+  /** The instant at which this zone's clock shows a time, which is given as if it were one of UTC. */
+  instant(wallClock) {
+    return wallClock - this.offset(wallClock - this.offset(wallClock));
+  }
+
   parts(at) {
     const [weekday, day, month, year, time] = new Date((at + this.offset(at)) * 1000).toUTCString().split(/,? /);
     return { weekday, day: Number(day), month, year, time: time.slice(0, 5) };
