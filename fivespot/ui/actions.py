@@ -1,4 +1,4 @@
-"""``POST /reclaims``: an owner takes a server back, books it, or undoes that.
+"""``POST /reclaims``: an owner takes a server back, books it, changes the end, or undoes that.
 
 Every request to the API server carries the viewer's own token. So RBAC and the admission policies judge the viewer, the
 audit log names them, and the manager needs no right for this.
@@ -9,6 +9,7 @@ from __future__ import annotations
 import asyncio
 from collections.abc import Callable, Mapping
 from contextlib import AbstractAsyncContextManager, suppress
+from dataclasses import replace
 from datetime import UTC, datetime
 from typing import Annotated, Final, TypeAlias
 from urllib.parse import urlsplit
@@ -45,12 +46,17 @@ class _Span(msgspec.Struct, forbid_unknown_fields=True):
 
 
 class _Action(msgspec.Struct, forbid_unknown_fields=True):
-    """The body of a request, which is carried out whole or not at all. ``end`` has the names of reclaims."""
+    """The body of a request, which is carried out whole or not at all.
+
+    :param end: the names of reclaims to remove.
+    :param until: new ends, by the names of reclaims.
+    """
 
     namespace: _Name
     name: _Name
     add: Annotated[list[_Span], msgspec.Meta(max_length=MAX_RECLAIMS)] = []
     end: Annotated[list[str], msgspec.Meta(max_length=MAX_RECLAIMS)] = []
+    until: Annotated[dict[str, _Instant], msgspec.Meta(max_length=MAX_RECLAIMS)] = {}
     reason: Annotated[str, msgspec.Meta(max_length=200)] = ""
 
 
@@ -125,10 +131,19 @@ def _changes(machine: Object, viewer: Viewer, action: _Action, now: datetime) ->
     if not owners_of(machine.decode().get("spec", {})).include(viewer.user, viewer.groups):
         raise Denied(403, f"{action.name} is not yours: its owners include neither you nor one of your groups")
     stored = machine.head.annotations
-    ended = [each for each in read_reclaims(stored) if each.name and each.name in action.end]
+    named = {each.name: each for each in read_reclaims(stored) if each.name}
+    ended = [each for each in named.values() if each.name in action.end or each.name in action.until]
     if other := next((each for each in ended if not each.is_by(viewer.user)), None):
-        raise Denied(403, f"{other.by or 'somebody else'} has made this reservation, so you cannot undo it")
+        raise Denied(403, f"{other.by or 'somebody else'} has made this reservation, so you cannot undo or change it")
     changes = drop_expired(stored, now, by=viewer.user) | drop_reclaims(ended)
+    for name, seconds in action.until.items():
+        before = named.get(name)
+        if before is None or before.expired(now):
+            raise Denied(409, "this reservation has ended meanwhile; make a new one")
+        # A name follows from the times. All else stays, also a start that has passed, from which lateness counts.
+        renewed = new_reclaim(viewer.user, now, start=before.start, until=datetime.fromtimestamp(seconds, UTC))
+        changed = replace(before, name=renewed.name, until=renewed.until)
+        changes |= add_reclaim(_applied(stored, changes), changed, now)
     for span in action.add:
         start, until = (None if at is None else datetime.fromtimestamp(at, UTC) for at in (span.start, span.until))
         reason = clean(action.reason, 256)

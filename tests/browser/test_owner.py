@@ -72,6 +72,7 @@ def test_an_owner_keeps_a_day_takes_a_server_back_and_undoes_it_on_a_phone(site,
     assert page.locator("html").evaluate("page => page.scrollWidth") <= 390
     screenshot(page, "owner")
     two.get_by_role("button", name="Undo").click()
+    dialog.get_by_role("button", name="Lend it").click()
     expect(two).to_contain_text("Lent until 07:00 tomorrow")
 
     site.skip_to(november(25, 6, 4))
@@ -173,3 +174,34 @@ def test_the_night_after_a_day_is_kept_wherever_it_lies(site, visit, hours_in_be
     page.get_by_role("dialog").get_by_role("button", name="Keep it").click()
     expect(server(page, "desk-1")).to_contain_text("Kept")
     assert [each.until for each in reclaims_of_ana(site, "desk-1")] == [kept_until]
+
+
+def test_an_owner_books_under_anothers_reclaim_and_gives_their_own_an_end_without_a_lending(site, visit):
+    for name, user in (("desk-1", "ana"), ("desk-2", "ben")):
+        endless = new_reclaim(user, november(24, 21), reason="benchmark", at_once=True)
+        change = {"metadata": {"annotations": {endless.key: endless.encode()}}}
+        site.call(edit, site.client, SCHEDULED_MACHINES, f"default/{name}", change)
+    site.skip_to(november(24, 21, 10))
+    site.start_ui(act_as=lambda *_: nullcontext(site.client))
+    page = visit(site.address("view=mine"), timezone_id="Europe/Berlin", **PHONE)
+    dialog = page.get_by_role("dialog")
+
+    press(server(page, "desk-2"), "Keep it on")
+    dialog.get_by_label("Monday 30 November").check()
+    dialog.get_by_role("button", name="Keep it").click()
+    # A booking that has not begun is undone without a question.
+    press(server(page, "desk-2"), "Undo")
+    expect(server(page, "desk-2").get_by_role("button", name="Undo")).to_have_count(0)
+
+    press(server(page, "desk-1"), "Undo")
+    dialog.get_by_role("button", name="Cancel").click()
+    press(server(page, "desk-1"), "Change end")
+    for unusable in ("", "2026-11-23T10:00"):
+        dialog.get_by_label("Until when").fill(unusable)
+        expect(dialog.get_by_role("button", name="Change the end")).to_be_disabled()
+    dialog.get_by_label("Until when").fill("2026-11-26T21:30")
+    assert violations(page) == []
+    dialog.get_by_role("button", name="Change the end").click()
+    expect(server(page, "desk-1")).to_contain_text("YoursIt will be lent again at 21:30 on Thursday.")
+    [changed] = reclaims_of_ana(site, "desk-1")
+    assert (changed.until, changed.reason) == (november(26, 20, 30), "benchmark")

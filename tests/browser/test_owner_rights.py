@@ -117,6 +117,7 @@ def test_an_owner_books_thursday_and_takes_a_server_back_in_their_own_name(lab, 
     expect(hers.locator(".standing")).to_have_text("Yours")
     assert (lab.is_lent("hers"), lab.is_lent("his")) == (False, True)
     hers.get_by_role("button", name="Undo: hers until further notice").click()
+    dialog.get_by_role("button", name="Lend it").click()
     expect(hers).to_contain_text("Lent until")
 
     page.get_by_role("link", name="All servers").click()
@@ -141,7 +142,8 @@ def test_an_owner_cannot_touch_anothers_server_another_field_or_anothers_reclaim
     before = {name: (lab.stored(name)["spec"], lab.reclaims(name)) for name in ("hers", "his")}
     [bens] = [each for each in lab.reclaims("hers") if each.is_by(lab.user("ben"))]
     asked = [{"name": "his", "add": [{}]}, {"name": "hers", "spec": {}}, {"name": "hers", "end": [bens.name]}]
-    assert [lab.post(page, "ana", **each)[0] for each in asked] == [403, 400, 403]
+    asked.append({"name": "hers", "until": {bens.name: 2**32}})
+    assert [lab.post(page, "ana", **each)[0] for each in asked] == [403, 400, 403, 403]
 
     # The page is not what stops her: the API server refuses the same token too.
     config = lab.plane.kubeconfig(tmp_path / "config", token=lab.token("ana"), namespace=lab.namespace)

@@ -2,7 +2,7 @@
 
 import { $, h, patch, sentence } from "./dom.js";
 import { compare, reclaimsAhead } from "./model.js";
-import { days, holder, nextOpening, spanInWords, spansOf, standing } from "./standing.js";
+import { days, holder, isOwn, keepsFromCluster, nextOpening, spanInWords, spansOf, standing } from "./standing.js";
 import { DAY, duration } from "./time.js";
 
 const WEEKDAYS = ["Mon", "Tue", "Wed", "Thu", "Fri", "Sat", "Sun"];
@@ -11,13 +11,13 @@ const SIGN_IN = "the page cannot reach its server, or your sign-in has ended; re
 
 const dialog = $("choice");
 let shown = { servers: [] };
-/** Of the open dialog: its server, and a function that returns the reservations which its form stands for. */
+/** Of the open dialog: its server, a function that returns the reservations which its form stands for, and the one that it changes. */
 let choice = null;
 let fading = 0;
 
 /** @param viewer who is signed in, and whether the page has actions. */
 export function renderOwner(servers, viewer, view) {
-  shown = { servers, view };
+  shown = { servers, viewer, view };
   const cards = servers
     .map((server) => ({ server, state: standing(server, view) }))
     .sort((a, b) => a.state.urgency - b.state.urgency || compare(a.server.name, b.server.name))
@@ -38,14 +38,15 @@ export function clearOwner() {
 function card({ server, state: { tone, title, note } }, viewer, view) {
   const button = (action, label, more) => h("button", { "data-action": action, "data-id": server.id, ...more }, label);
   const reservation = (each) => {
-    const own = each.name && each.by === viewer.user;
+    const own = isOwn(each, viewer.user);
     const words = spanInWords(each, view);
     const author = !own && `By ${each.by || "somebody else"}`;
-    const undo = { "data-name": each.name, "aria-label": `Undo: ${server.name} ${words}` };
+    const change = (action, label) =>
+      button(action, label, { "data-name": each.name, "aria-label": `${label}: ${server.name} ${words}` });
     return h(
       "li",
       h("span.name", h("span", `Kept ${words}`), h("small", [author, each.reason].filter(Boolean).join(": "))),
-      own && viewer.actions && button("undo", "Undo", undo),
+      own && viewer.actions && [change("end", "Change end"), change("undo", "Undo")],
     );
   };
   const kept = reclaimsAhead(server, view.now);
@@ -87,7 +88,7 @@ function takeBack(server, { zone, now }) {
 
 function keep(server, view) {
   const { zone } = view;
-  const offered = days(server, view);
+  const offered = days(server, view, shown.viewer.user);
   const cell = ({ start, lent, kept, remark }, index) => {
     const { weekday, day, month } = zone.parts(start);
     const box = { type: "checkbox", name: "day", value: start, checked: kept, disabled: kept };
@@ -120,9 +121,33 @@ function keep(server, view) {
   };
 }
 
-function open(server, describe) {
-  const { title, confirm, fields, spans } = describe(server, shown.view);
-  choice = { server, spans: () => spans(new FormData($("choice-form"))) };
+function changeEnd(server, { zone, now }, { start, until }) {
+  const from = Math.max(start ?? now, now);
+  const reading = (at) => new Date((at + zone.offset(at)) * 1000).toISOString().slice(0, 16);
+  const input = { type: "datetime-local", name: "until", min: reading(from), value: reading(until ?? from + DAY) };
+  return {
+    title: `Change how long you keep ${server.name}`,
+    confirm: "Change the end",
+    fields: h("label", "Until when do you need it?", h("input", input)),
+    spans(form) {
+      const chosen = zone.instant(Date.parse(`${form.get("until")}Z`) / 1000 || 0);
+      return chosen > from ? [{ start, until: chosen }] : [];
+    },
+  };
+}
+
+const lendNow = (server) => ({
+  title: `Lend ${server.name} now?`,
+  confirm: "Lend it",
+  fields: h("p", "Without this reservation the cluster may take the server at once, so save your work first."),
+});
+
+const DIALOGS = { take: takeBack, keep, end: changeEnd, undo: lendNow };
+
+function open(server, action, reservation) {
+  const { title, confirm, fields, spans = () => [] } = DIALOGS[action](server, shown.view, reservation);
+  choice = { server, action, reservation, spans: () => spans(new FormData($("choice-form"))) };
+  $("choice-reason").parentNode.hidden = Boolean(reservation);
   $("choice-fields").replaceChildren(...[fields].flat());
   $("choice-reason").value = "";
   patch($("choice-title"), title);
@@ -141,7 +166,7 @@ function preview() {
     !server.back && spans().some(({ start }) => !(start > shown.view.now + server.drain)) && h("p", wait),
   );
   patch($("choice-refusal"));
-  $("choice-confirm").disabled = !spans().length;
+  $("choice-confirm").disabled = choice.action !== "undo" && !spans().length;
 }
 
 /** Ask for a change of a server's reservations. Returns why it was refused; "" if it was made. */
@@ -172,22 +197,29 @@ function say(refusal, confirmation) {
   if (!refusal) fading = setTimeout(() => patch($("owner-said")), CONFIRMED_MS);
 }
 
-$("servers").addEventListener("click", async ({ target }) => {
+async function undo(server, { name }) {
+  dialog.close();
+  say(await send(server, { end: [name] }), `The reservation of ${server.name} is undone.`);
+}
+
+$("servers").addEventListener("click", ({ target }) => {
   const { action, id, name } = target.dataset;
   const server = shown.servers.find((each) => each.id === id);
   if (!action || !server) return;
-  if (action !== "undo") return open(server, action === "take" ? takeBack : keep);
-  const refusal = await send(server, { end: [name] });
-  say(refusal, `The reservation of ${server.name} is undone.`);
+  const reservation = name && server.reclaims.find((each) => each.name === name);
+  if (action === "undo" && !keepsFromCluster(server, reservation, shown.view.now)) undo(server, reservation);
+  else open(server, action, reservation);
 });
 $("choice-form").addEventListener("input", preview);
 $("choice-cancel").addEventListener("click", () => dialog.close());
 $("choice-form").addEventListener("submit", async (event) => {
   event.preventDefault();
-  const { server, spans } = choice;
+  const { server, action, reservation, spans } = choice;
+  if (action === "undo") return undo(server, reservation);
   const add = spans();
+  const change = reservation ? { until: { [reservation.name]: add[0].until } } : { add, reason: $("choice-reason").value };
   $("choice-confirm").disabled = true;
-  const refusal = await send(server, { add, reason: $("choice-reason").value });
+  const refusal = await send(server, change);
   $("choice-confirm").disabled = false;
   if (refusal && dialog.open) return patch($("choice-refusal"), h("p.callout.error", refusal));
   dialog.close();

@@ -1,6 +1,6 @@
 // What an owner is told of a server, and the times that their choices stand for. Pure.
 
-import { isForeseen, isFrozen, reclaimsAhead } from "./model.js";
+import { hasVerdict, isActive, isForeseen, isFrozen, reclaimsAhead } from "./model.js";
 import { problemOf } from "./problems.js";
 import { foresight } from "./segments.js";
 import { DAY, HOUR, zoneOf } from "./time.js";
@@ -13,6 +13,8 @@ const ASK = "Please tell the people who run the cluster.";
 
 export const owns = ({ user, groups }, { owners }) =>
   Boolean(owners?.users.includes(user) || owners?.groups.some((group) => groups.includes(group)));
+
+export const isOwn = ({ name, by }, user) => Boolean(name) && by === user;
 
 /** The rows of all names of a server, its own first. A reclaim under one name holds for all, so each gets them all. */
 function namesOf(server, now) {
@@ -113,8 +115,16 @@ export function nextOpening(server, now) {
   return coming.length ? Math.min(...coming.map(([opens]) => opens)) : undefined;
 }
 
+/** Whether the end of a reservation may give the server to the cluster at once. */
+export function keepsFromCluster(server, { start }, now) {
+  const mayBeOpen = ({ parent }) => isActive(parent) || !hasVerdict(parent);
+  return !(start > now) && enabledNames(server, now).some(mayBeOpen);
+}
+
 /** The days that can be chosen, from today on: {start, end, lent, kept, remark}. */
-export function days(server, { zone, now }) {
+export function days(server, { zone, now }, user) {
+  // Somebody else can end their reclaim at any time, so a day that only they keep is still worth booking.
+  const own = reclaimsAhead(server, now).filter((each) => isOwn(each, user));
   const edges = zone.ticks(now - 2 * DAY, now + (DAYS_OFFERED + 1) * DAY, DAY);
   const first = edges.findLastIndex((edge) => edge <= now);
   const { times, end: known } = coming(server, now);
@@ -127,7 +137,7 @@ export function days(server, { zone, now }) {
       start,
       end,
       lent: end > known || times.some((each) => each.start < end && each.close > from),
-      kept: reclaimsAhead(server, now).some((each) => (each.start ?? now) <= from && (each.until ?? end) >= end),
+      kept: own.some((each) => (each.start ?? now) <= from && (each.until ?? end) >= end),
       remark: marks.find((mark) => mark.start <= noon && noon < mark.end)?.label,
     };
   });
