@@ -11,7 +11,7 @@ from fivespot.cli.cluster.kinds import SCHEDULED_MACHINE
 from fivespot.cli.cluster.selection import Chosen, Selection
 from fivespot.cli.cluster.session import Session
 from fivespot.cli.cluster.zones import zone_for_input, zone_for_output
-from fivespot.cli.override.instants import read_duration, read_from, read_until
+from fivespot.cli.override.instants import passed_start, read_duration, read_from, read_until
 from fivespot.contract import clean
 from fivespot.contract.reclaim import Reclaim
 from fivespot.lending.pause import TEXT_BYTES
@@ -76,6 +76,20 @@ class Terms:
         if end == "nextTransition":
             raise ConfigError("--until nextTransition is for overrides; give a time such as 20:00, or forever")
         return start, end if isinstance(end, datetime) else None
+
+    async def doubt(self, session: Session, machine: Object, now: datetime) -> str:
+        """Warn if the words of ``--from`` also fit a booking that would be in force now; "" if they do not."""
+        if self.start is None:
+            return ""
+        zone = await zone_for_input(session, summarize_machine(machine).schedule)
+        passed = None if zone is None else passed_start(self.start, now, zone)
+        start, end = await self.times(session, machine, now)
+        if passed is None or start is None or (end is not None and passed + (end - start) <= now):
+            return ""
+        return (
+            f"--from {self.start} has just passed, so the booking begins only at {rfc3339(start)}, and the server can "
+            "be lent until then; to keep it from now on, leave --from out"
+        )
 
 
 @dataclass(frozen=True, slots=True)

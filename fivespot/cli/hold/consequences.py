@@ -49,7 +49,10 @@ async def with_consequences(run: Annotator, outcomes: list[Outcome], changed: di
                 run.step(f"looking ahead for {number} of {len(changed)} machines")
                 foreseen[key] = await preview.of_server(obj) or await preview.of_machine(obj) or foreseen[key]
     found = ((each, foreseen.get(each.machine, _Consequences([]))) for each in outcomes)
-    return [replace(each, next=follows.next, warning=follows.warning) for each, follows in found]
+    return [
+        replace(each, next=follows.next, warning="; ".join(filter(None, (each.warning, follows.warning))))
+        for each, follows in found
+    ]
 
 
 class _Consequences(NamedTuple):

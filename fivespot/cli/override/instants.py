@@ -66,6 +66,13 @@ def read_from(text: str, now: datetime, zone: Zone | None) -> datetime:
     return start
 
 
+def passed_start(text: str, now: datetime, zone: Zone) -> datetime | None:
+    """Return the time of the last 24 hours that a start in words, such as "mon 18:00", could also have meant."""
+    words = read_day_and_time("--from", text, end=False)
+    earlier = None if words is None else words.first(zone, now, now - timedelta(days=1), after=True)
+    return earlier if earlier is not None and earlier <= now else None
+
+
 def _shown(zone: Zone | None, instant: datetime) -> str:
     return stamp(zone, instant) if zone else rfc3339(instant)
 

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from datetime import timedelta
+from datetime import datetime, timedelta
 
 import pytest
 
@@ -117,3 +117,20 @@ def test_the_timeline_foresees_what_the_controller_does_between_bookings(rig):
 def test_it_warns_of_a_start_that_cannot_be_kept(rig):
     [result] = rig.json(f"reclaim web --from {later(rig, 1)} --for 1h --dry-run")
     assert "may not be gone" in result["warning"]
+
+
+@pytest.mark.parametrize(
+    ("minutes_ago", "form", "end", "warned"),
+    [
+        (7, "%a %H:%M", "--for 9h", True),
+        (7, "%H:%M", "--for 9h", True),
+        (1200, "%a %H:%M", "--until forever", True),
+        (180, "%a %H:%M", "--for 2h", False),
+        (-90, "%a %H:%M", "--for 9d", False),
+    ],
+)
+def test_a_start_that_has_just_passed_is_not_silently_taken_for_a_later_day(rig, minutes_ago, form, end, warned):
+    start = datetime.fromisoformat(rig.json("why web")["at"]) - timedelta(minutes=minutes_ago)
+    [result] = rig.json(f'reclaim web --timezone UTC --from "{start:{form}}" {end}')
+    assert result["ok"]
+    assert ("warning" in result) is warned
