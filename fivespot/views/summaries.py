@@ -19,8 +19,9 @@ from fivespot.lending.bookings import first_booking
 from fivespot.lending.deadline import Deadline
 from fivespot.lending.health import PATIENCE, Announced, Code, Health, health_of, unreported_lateness
 from fivespot.lending.kinds import MACHINES, Children, LendableKind, ScheduleId
+from fivespot.lending.owners import Owners, owners_of
 from fivespot.lending.pause import Pause, read_pause
-from fivespot.lending.status import Status, read_instant, text_at, value_at
+from fivespot.lending.status import Status, mapping_at, read_instant, text_at, value_at
 from fivespot.runtime import Key, Object
 from fivespot.runtime.objects import group_of, rfc3339
 from fivespot.views.wording import problem_line, verdict_word
@@ -129,6 +130,7 @@ class LendingSummary:
     pause: Pause | None
     reclaims: tuple[Reclaim, ...]
     set_name: str
+    owners: Owners
 
     @property
     def name(self) -> str:
@@ -208,6 +210,7 @@ def summarize(kind: LendableKind, obj: Object) -> LendingSummary:
         pause=read_pause(head.annotations),
         reclaims=tuple(with_emergency(head.annotations)),
         set_name=head.labels.get(names.LABEL_SET, "") if kind is MACHINES else "",
+        owners=owners_of(mapping_at(body, "spec")),
     )
 
 

@@ -12,9 +12,9 @@ import pytest
 from controlplane import KubectlFailed, read_crds
 from fivespot.api import names
 from fivespot.contract.reclaim import ANNOTATION_EMERGENCY, ANNOTATION_RECLAIM, RECLAIM_PREFIX
-from harness import MANIFESTS, SERVICE_ACCOUNT, SYSTEM_NAMESPACE, install
+from harness import MANIFESTS, SERVICE_ACCOUNT, SYSTEM_NAMESPACE, ManagerProcess, install
 from support import eventually, make_namespace
-from support.machines import MACHINE, machine
+from support.machines import MACHINE, machine, schedule
 from support.spec_edits import MACHINE_EDITS
 
 pytestmark = [pytest.mark.server, pytest.mark.contract("B13.6")]
@@ -47,10 +47,10 @@ class Lab:
     def annotate(self, user, annotations, name="web", **options):
         return self.patch(user, {"metadata": {"annotations": annotations}}, name, **options)
 
-    def plugin(self, user, *arguments, group):
+    def plugin(self, user, *arguments, group, verb="reclaim"):
         config = self.plane.user_kubeconfig(self.plane.folder / user, user, group=group, namespace=self.namespace)
         environment = {**os.environ, "PATH": str(Path(sys.executable).parent), "KUBECONFIG": str(config)}
-        command = [self.plane.binaries.kubectl, "fivespot", "reclaim", *arguments]
+        command = [self.plane.binaries.kubectl, "fivespot", verb, *arguments]
         return subprocess.run(command, env=environment, capture_output=True, text=True, timeout=120, check=False)
 
     def set(self, annotations):
@@ -184,3 +184,22 @@ def test_the_policy_leaves_alone_who_may_only_patch_and_an_admin_can_bind_the_ro
     lab.grant("admin", "--clusterrole=5spot-admin")
     bind = ("create", "rolebinding", "owners", "--clusterrole=5spot-owner", "--user=ana")
     eventually(lambda: lab.kubectl("admin", *bind) == "", what="the admin's binding")
+
+
+def test_after_a_change_of_owner_commands_answer_within_the_role_and_their_advice_works(plane, lab):
+    always = {"timezone": "UTC", "windows": [{"days": ["mon-sun"], "start": "00:00", "end": "24:00"}]}
+    plane.api.create(schedule("hours", lab.namespace, always))
+    lab.set({THEIRS: "former|{}"})
+    with ManagerProcess(plane):
+        plane.kubectl("-n", lab.namespace, "wait", "sm/web", "--for=condition=Ready", "--timeout=100s")
+    why = lab.plugin("ana", "web", "-o", "json", group="staff", verb="why")
+    answer = json.loads(why.stdout)
+    assert (why.returncode, answer["state"]["phase"], answer["notRead"]) == (0, "Inactive", []), why.stdout
+    [remedy] = answer["remedies"]
+    assert remedy["code"] == "AskOperator"
+
+    for user, ending in (("ana", "--end"), ("former", "--end=theirs")):
+        refused = lab.plugin(user, "web", ending, group="staff")
+        assert (refused.returncode, remedy["command"] in refused.stderr) == (1, True), refused.stderr
+    assert lab.plugin("operator", *remedy["command"].split()[2:], group="system:masters").returncode == 0
+    assert THEIRS not in lab.annotations()

@@ -7,6 +7,7 @@ from dataclasses import dataclass, field, replace
 from datetime import datetime
 from typing import Final
 
+from fivespot.cli.cluster.rights import owner_only_in
 from fivespot.contract import clean
 from fivespot.contract.reclaim import Emergency, Reclaim, read_emergency, read_reclaims, reclaim_in_force
 from fivespot.controllers.scheduledmachine import read_stored_status, reported_others
@@ -14,6 +15,7 @@ from fivespot.lending.bookings import Changes, add_reclaim, drop_expired, drop_r
 from fivespot.lending.owners import owners_of
 from fivespot.lending.pause import TEXT_BYTES
 from fivespot.runtime import ConfigError, ForbiddenError, Key, Object
+from fivespot.views.explanation.for_owner import ask_operator_to_end, owner_may_end
 from fivespot.views.summaries import summarize_machine
 
 from .annotation import Annotator, Outcome, Terms
@@ -130,11 +132,27 @@ async def hurry_reclaims(run: Annotator) -> list[Outcome]:
     return await writer.each(write)
 
 
+async def _policy_obstacle(run: Annotator) -> Callable[[Object, Reclaim], str]:
+    """Return a function that says why the owners' policy would refuse to end a reclaim; "" if it would not."""
+    confined = await owner_only_in(run.session.client, {obj.key.namespace for obj, _ in run.machines})
+
+    def obstacle(obj: Object, reclaim: Reclaim) -> str:
+        if obj.key.namespace not in confined or owner_may_end(reclaim, summarize_machine(obj).owners, run.identity):
+            return ""
+        remedy = ask_operator_to_end(reclaim, obj.key)
+        return f"{remedy.problem}: {remedy.command}"
+
+    return obstacle
+
+
 async def end_reclaims(run: Annotator) -> list[Outcome]:
     """End the reclaims and emergencies that are in force. Bookings that are still to come stay."""
     writer = _Writer.of(run)
+    policy_obstacle = await _policy_obstacle(run)
 
     def obstacle(obj: Object, reclaim: Reclaim) -> str:
+        if reclaim.in_force(run.now) and (refusal := policy_obstacle(obj, reclaim)):
+            return refusal
         bulk = obj.key in writer.in_bulk
         if run.force or not reclaim.in_force(run.now):
             return ""
@@ -179,6 +197,7 @@ async def end_reclaims(run: Annotator) -> list[Outcome]:
 async def end_named(run: Annotator, name: str) -> list[Outcome]:
     """End one reclaim or booking. :raises ConfigError: none of the machines has it."""
     writer = _Writer.of(run)
+    policy_obstacle = await _policy_obstacle(run)
 
     def named(obj: Object) -> Reclaim | None:
         return next((each for each in read_reclaims(obj.head.annotations) if each.name == name), None)
@@ -189,6 +208,8 @@ async def end_named(run: Annotator, name: str) -> list[Outcome]:
     async def write(obj: Object) -> Outcome:
         if (reclaim := named(obj)) is None:
             return Outcome(obj.key, f"has no reclaim {name}")
+        if refusal := policy_obstacle(obj, reclaim):
+            return Outcome(obj.key, f"is {reclaim}; {refusal}", reclaim, failed=True)
         if not (writer.is_own(reclaim) or run.force or reclaim.expired(run.now)):
             return Outcome(obj.key, f"is {reclaim}; --force ends a reclaim that is not yours", reclaim, failed=True)
         await writer.store(obj, drop_reclaims([reclaim]))

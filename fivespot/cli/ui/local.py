@@ -6,11 +6,11 @@ import asyncio
 from collections.abc import Callable
 
 import click
-import msgspec
 
+from fivespot.cli.cluster.rights import may
 from fivespot.cli.cluster.session import Session
 from fivespot.lending.kinds import SCHEDULED_MACHINES
-from fivespot.runtime import CRDS, Cache, Client, ConfigError, Resource
+from fivespot.runtime import CRDS, Cache, ConfigError
 from fivespot.runtime.clock import ThreadOffload, system_random
 from fivespot.runtime.manager.entrypoint import stop_on_signals, unless_stopped
 from fivespot.runtime.objects import replace
@@ -25,7 +25,7 @@ async def serve_locally(session: Session, settings: UiSettings, announce: Callab
     """
     client, server = session.client, session.connection.server
     namespace, viewers = await _namespace(session), TokenViewers(server)
-    settings = replace(settings, discover=not await _may_watch(client, CRDS, ""))
+    settings = replace(settings, discover=not await may(client, "watch", CRDS, ""))
 
     def listening(port: int) -> None:
         where = f"namespace {namespace}" if namespace else "all namespaces"
@@ -41,16 +41,8 @@ async def serve_locally(session: Session, settings: UiSettings, announce: Callab
 async def _namespace(session: Session) -> str:
     """Choose the namespace to show; "" for all."""
     for namespace in [session.namespace] if session.namespace_flag else ["", session.namespace]:
-        if await _may_watch(session.client, SCHEDULED_MACHINES, namespace):
+        if await may(session.client, "watch", SCHEDULED_MACHINES, namespace):
             return namespace
     raise ConfigError(
         f"you may not watch ScheduledMachines in namespace {session.namespace}; name one of yours with --namespace"
     )
-
-
-async def _may_watch(client: Client, resource: Resource, namespace: str) -> bool:
-    attributes = {"verb": "watch", "group": resource.group, "resource": resource.plural, "namespace": namespace}
-    version = "authorization.k8s.io/v1"
-    review = {"apiVersion": version, "kind": "SelfSubjectAccessReview", "spec": {"resourceAttributes": attributes}}
-    answer = await client.raw("POST", f"/apis/{version}/selfsubjectaccessreviews", body=msgspec.json.encode(review))
-    return msgspec.json.decode(answer)["status"].get("allowed") is True

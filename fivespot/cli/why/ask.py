@@ -9,19 +9,23 @@ from dataclasses import dataclass, replace
 from typing import Final
 
 from fivespot.cli.cluster.kinds import OPTIONAL_KINDS, SCHEDULED_MACHINE
+from fivespot.cli.cluster.rights import owner_only_in
 from fivespot.cli.cluster.selection import Selection
 from fivespot.cli.cluster.server_time import server_clock
 from fivespot.cli.cluster.session import Session
 from fivespot.cli.cluster.targets import read_target, schedule_of
 from fivespot.cli.cluster.zones import zone_for_output
 from fivespot.lending.kinds import OPTIONAL
-from fivespot.runtime import METADATA, Cache, FivespotError, Selector
+from fivespot.runtime import METADATA, Cache, FivespotError, Object, Selector
+from fivespot.runtime.client.identity import identity
 from fivespot.runtime.clock import system_random
 from fivespot.schedule import Zone
 from fivespot.views.explanation.explain import Explanation, explain
+from fivespot.views.explanation.for_owner import for_owner
 from fivespot.views.explanation.judge import judge
 from fivespot.views.explanation.reported import ReportedExplanation, explain_reported
 from fivespot.views.explanation.schedule import ScheduleExplanation, explain_schedule
+from fivespot.views.explanation.verdict import Settled
 from fivespot.views.summaries import summarize, summarize_machine
 
 Answer = Explanation | ScheduleExplanation | ReportedExplanation
@@ -64,12 +68,13 @@ class WhyQuery:
             if not target.is_machine:
                 return [await explain_schedule(session, target.resource, obj, clock.now())]
         machines = await self.selection.machines(session)
-        answers: list[Answer] = []
+        answers: list[tuple[Object, Explanation]] = []
         for obj, _ in machines:
-            answers.append(explain(await judge(session.snapshot, clock, obj.key, capi_version=self.capi_version)))
+            evaluated = await judge(session.snapshot, clock, obj.key, capi_version=self.capi_version)
+            answers.append((obj, explain(evaluated)))
             if len(answers) % 100 == 0:
                 step(f"{len(answers)} of {len(machines)} machines")
-        return answers
+        return await _within_rights(session, answers)
 
     async def zone(self, session: Session) -> Zone:
         """Return the zone in which the answers are shown. :raises ConfigError: as :meth:`ask` does."""
@@ -120,6 +125,21 @@ class WhyQuery:
                     if str(error) != failure:
                         warn(str(error))
                     answers, failure = [], str(error)
+
+
+async def _within_rights(session: Session, answers: list[tuple[Object, Explanation]]) -> list[Answer]:
+    """Complete the explanations that could not tell because the user has only the owner's role."""
+    refused = {
+        obj.key
+        for obj, answer in answers
+        if answer.settled is Settled.CANNOT_TELL and any(unread.denied for unread in answer.unread)
+    }
+    confined = await owner_only_in(session.client, {key.namespace for key in refused})
+    user = await identity(session.client) if confined else None
+    return [
+        for_owner(answer, summarize_machine(obj), user) if user and obj.key.namespace in confined else answer
+        for obj, answer in answers
+    ]
 
 
 def _essence(answer: Answer) -> object:

@@ -78,6 +78,7 @@ class Explanation:
     :param also: other relevant conditions.
     :param late: condition Late as the controller reported it, which alone knows the manager's default timeout.
     :param drain_start: with a deadline, when the drain begins or began; ``gone_by`` is the deadline.
+    :param kept_by_other_name: another name has its server, and should have returned it.
     """
 
     machine: str
@@ -105,6 +106,7 @@ class Explanation:
     reclaim: Reclaim | None = None
     drain_start: datetime | None = None
     gone_by: datetime | None = None
+    kept_by_other_name: bool = False
 
 
 def explain(evaluated: Evaluated) -> Explanation:
@@ -153,6 +155,7 @@ def explain(evaluated: Evaluated) -> Explanation:
         reclaim=snapshot.reclaim,
         drain_start=evaluated.status.handback_start,
         gone_by=evaluated.status.handback_deadline,
+        kept_by_other_name=_kept_by_other_name(evaluated),
     )
 
 
