@@ -49,6 +49,7 @@ class UiSettings(msgspec.Struct, frozen=True, kw_only=True):
     :param tick: waits between two updates of a stream, for about a quarter of a real second.
     :param metrics: gets the duration of each request.
     :param act_as: lets owners change reclaims; None keeps the page read-only.
+    :param contact: how owners reach the people who run the cluster.
     """
 
     address: str = "127.0.0.1"
@@ -63,6 +64,7 @@ class UiSettings(msgspec.Struct, frozen=True, kw_only=True):
     tick: Callable[[], Awaitable[object]] = partial(asyncio.sleep, 0.25)
     metrics: Metrics | None = None
     act_as: ActAs | None = None
+    contact: str = ""
 
 
 class WebUi:
@@ -106,7 +108,16 @@ class WebUi:
         """
         detail = MachineDetail(self._cache, self._client, self._inputs, self._sources.machines.get)
         clock, actions = self._client.clock, self._settings.act_as is not None
-        stream = ViewerStream(request, self._viewers, self._feed, self._sources, detail, clock, actions=actions)
+        stream = ViewerStream(
+            request,
+            self._viewers,
+            self._feed,
+            self._sources,
+            detail,
+            clock,
+            actions=actions,
+            contact=self._settings.contact,
+        )
         viewer, _ = await stream.authorize()
         if self._streams.total() >= STREAMS or self._streams[viewer.name] >= STREAMS_PER_VIEWER:
             raise Denied(429, "too many pages are open")
@@ -116,7 +127,7 @@ class WebUi:
         try:
             stream = await self.open_stream(request)
         except Denied as denied:
-            return _refusal(denied)
+            return _refusal(request, denied)
         response = web.StreamResponse(headers=GZIP_HEADERS if accepts_gzip(request) else HEADERS)
         response.content_type = "application/x-ndjson"
         await response.prepare(request)
@@ -134,7 +145,7 @@ class WebUi:
         try:
             await self._actions.carry_out(request)
         except Denied as denied:
-            return _refusal(denied)
+            return _refusal(request, denied)
         return web.Response(status=204, headers=HEADERS)
 
     async def _stream(self, name: str, stream: ViewerStream, send: Send) -> None:
@@ -174,6 +185,8 @@ class WebUi:
                     await self._offload.run(certificate.refresh)
 
 
-def _refusal(denied: Denied) -> web.Response:
-    challenge = {"WWW-Authenticate": "Bearer"} if denied.status == 401 else {}
+def _refusal(request: web.Request, denied: Denied) -> web.Response:
+    # A page that sent no token learns from the error (RFC 6750) that a proxy added one, and so asks for none.
+    scheme = 'Bearer error="invalid_token"' if "authorization" in request.headers else "Bearer"
+    challenge = {"WWW-Authenticate": scheme} if denied.status == 401 else {}
     return web.Response(status=denied.status, text=f"{denied}\n", headers=HEADERS | challenge)

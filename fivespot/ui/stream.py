@@ -62,7 +62,9 @@ class ViewerStream:
         clock: Clock,
         *,
         actions: bool,
+        contact: str,
     ) -> None:
+        self._contact = contact
         self._actions = actions
         self._authorization = request.headers.get("authorization", "")
         self._viewers = viewers
@@ -130,6 +132,7 @@ class ViewerStream:
             "synced": self._sources.synced,
             "identity": viewer.name,
             "viewer": {"user": viewer.user, "groups": viewer.groups, "actions": self._actions},
+            "contact": self._contact,
             "signedIn": viewer.reviewed,
             "notices": list(self._sources.notices()),
             "gaps": list(self._sources.gaps),

@@ -205,3 +205,29 @@ def test_an_owner_books_under_anothers_reclaim_and_gives_their_own_an_end_withou
     expect(server(page, "desk-1")).to_contain_text("YoursIt will be lent again at 21:30 on Thursday.")
     [changed] = reclaims_of_ana(site, "desk-1")
     assert (changed.until, changed.reason) == (november(26, 20, 30), "benchmark")
+
+
+def test_the_contact_is_shown_as_text_also_to_a_login_with_a_prefix(site, visit):
+    site.viewers = TokenViewers("oidc:ben", "oidc:ben")
+    site.start_ui(contact="<a href=x>help desk</a>, extension 12")
+    page = visit(site.address("view=mine"))
+    expect(page.locator("#owner")).to_contain_text("<a href=x>help desk</a>, extension 12")
+    expect(page.locator(".server")).to_contain_text(["written as ben"])
+
+
+@pytest.mark.parametrize(
+    ("answer", "signed_out"),
+    [
+        ({"status": 403}, True),
+        ({"status": 200}, True),
+        ({"status": 302, "headers": {"Location": "/login"}}, True),
+        ({"status": 502}, False),
+    ],
+)
+def test_the_page_of_any_proxy_is_not_printed_and_no_token_is_asked_for(bank, visit, answer, signed_out):
+    page = visit(f"http://127.0.0.1:{bank.port}/")
+    page.route("**/stream?*", lambda route: route.fulfill(content_type="text/html", body="<h1>Gateway</h1>", **answer))
+    page.reload()
+    expect(page.get_by_role("button", name="Sign in again") if signed_out else page.locator("p.notice")).to_be_visible()
+    expect(page.get_by_label("Token")).to_be_hidden()
+    assert "Gateway" not in page.content()

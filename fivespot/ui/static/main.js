@@ -6,7 +6,7 @@ import { assess, compare, filtered, link } from "./model.js";
 import { clearOwner, renderOwner } from "./owner.js";
 import { panel } from "./panel.js";
 import { FILTERS, href, navigate, panelHref, period, route, ZOOMS } from "./route.js";
-import { owns } from "./standing.js";
+import { nearMisses, owns } from "./standing.js";
 import { Stream } from "./stream.js";
 import { LOCAL_ZONE, zoneOf } from "./time.js";
 import { clearTimeline, renderTimeline } from "./timeline.js";
@@ -57,8 +57,10 @@ function render() {
   patch($("identity"), head?.identity);
   patch($("refusal"), state === "refused" && `${sentence(stream.message)}.`);
   $("sign-in").hidden = state !== "refused";
+  patch($("signed-out-reason"), state === "signed-out" && `${sentence(stream.message)}.`);
+  $("signed-out").hidden = state !== "signed-out";
   $("sign-out").hidden = !head?.signedIn || !sessionStorage.getItem("token");
-  $("loading").hidden = loaded || state === "refused";
+  $("loading").hidden = loaded || state === "refused" || state === "signed-out";
   if (loaded) return renderSide(head);
   for (const id of ["app", "owner", "zone", "side"]) $(id).hidden = true;
   clearOwner();
@@ -73,23 +75,25 @@ function clearFleet() {
 }
 
 /** Show the viewer's own servers or the whole fleet. An owner who signs in arrives at their servers. */
-function renderSide({ now, gaps, viewer, signedIn }) {
+function renderSide({ now, gaps, viewer, signedIn, contact }) {
   schedules ??= link(stream.rows);
   assess(schedules, now);
-  const own = schedules.flatMap(({ machines }) => machines.filter((machine) => owns(viewer, machine)));
-  if (!arrived && signedIn && own.length && !location.search) navigate("?view=mine", { replace: true });
+  const owned = schedules.flatMap(({ machines }) => machines.filter(({ owners }) => owners));
+  const own = owned.filter((machine) => owns(viewer, machine));
+  const misses = nearMisses(viewer, owned);
+  if (!arrived && signedIn && (own.length || misses.length) && !location.search) navigate("?view=mine", { replace: true });
   arrived = true;
   const chosen = route();
   const view = { now, zone: zoneOf(chosen.zone || LOCAL_ZONE), gaps };
   const mine = chosen.view === "mine";
   $("app").hidden = $("zone").hidden = mine;
   $("owner").hidden = !mine;
-  $("side").hidden = !mine && !own.length;
+  $("side").hidden = !mine && !(viewer.user && owned.length);
   $("side").setAttribute("href", href({ view: mine ? "timeline" : "mine" }));
   patch($("side"), mine ? "All servers" : "My servers");
   patch($("clock"), view.zone.full(now));
   (mine ? clearFleet : clearOwner)();
-  if (mine) renderOwner(own, viewer, view);
+  if (mine) renderOwner(own, viewer, view, { misses, contact });
   else renderFleet(chosen, view);
 }
 
@@ -235,6 +239,7 @@ $("sign-in").addEventListener("submit", (event) => {
   $("token").value = "";
   connect();
 });
+$("reload").addEventListener("click", () => location.reload());
 $("sign-out").addEventListener("click", () => {
   sessionStorage.removeItem("token");
   location.reload();

@@ -3,6 +3,7 @@
 import { $, h, patch, sentence } from "./dom.js";
 import { compare, reclaimsAhead } from "./model.js";
 import { days, holder, isOwn, keepsFromCluster, nextOpening, spanInWords, spansOf, standing } from "./standing.js";
+import { reasonOf } from "./stream.js";
 import { DAY, duration } from "./time.js";
 
 const WEEKDAYS = ["Mon", "Tue", "Wed", "Thu", "Fri", "Sat", "Sun"];
@@ -16,13 +17,16 @@ let choice = null;
 let fading = 0;
 
 /** @param viewer who is signed in, and whether the page has actions. */
-export function renderOwner(servers, viewer, view) {
+export function renderOwner(servers, viewer, view, { misses, contact }) {
   shown = { servers, viewer, view };
   const cards = servers
     .map((server) => ({ server, state: standing(server, view) }))
     .sort((a, b) => a.state.urgency - b.state.urgency || compare(a.server.name, b.server.name))
     .map((each) => card(each, viewer, view));
-  patch($("servers"), cards.length ? cards : h("li.empty", `No server names ${viewer.user || "you"} as its owner.`));
+  cards.push(...misses.map((miss) => nearMissCard(miss, viewer)));
+  const none = `No server names ${viewer.user || "you"} as its owner. If one should, tell the people who run the cluster.`;
+  patch($("servers"), cards.length ? cards : h("li.empty", none));
+  patch($("owner-contact"), contact && `Questions? Contact: ${contact}`);
   patch(
     $("owner-note"),
     `Times are those of ${view.zone.name}.`,
@@ -32,7 +36,7 @@ export function renderOwner(servers, viewer, view) {
 
 export function clearOwner() {
   dialog.close();
-  for (const id of ["servers", "choice-title", "choice-fields", "choice-result", "owner-said"]) patch($(id));
+  for (const id of ["servers", "choice-title", "choice-fields", "choice-result", "owner-said", "owner-contact"]) patch($(id));
 }
 
 function card({ server, state: { tone, title, note } }, viewer, view) {
@@ -66,6 +70,15 @@ function card({ server, state: { tone, title, note } }, viewer, view) {
       h("div.buttons", takeable && button("take", "Take it back now"), button("keep", "Keep it on…")),
   );
 }
+
+const nearMissCard = ({ server, spelling }, { user }) =>
+  h(
+    "li.card.server.off",
+    { "data-id": server.id },
+    h("h3", server.name, " ", h("small", server.namespace)),
+    h("p", `Its owner is written as ${spelling}, but you are signed in as ${user}. The two have to match exactly.`),
+    h("p", "If this is your server, ask the people who run the cluster to correct that."),
+  );
 
 const option = (type, name, value, checked, label) => h("label.option", h("input", { type, name, value, checked }), label);
 
@@ -177,14 +190,13 @@ async function send({ namespace, name }, change) {
       method: "POST",
       headers: { "Content-Type": "application/json", ...(token && { Authorization: `Bearer ${token}` }) },
       body: JSON.stringify({ namespace, name, ...change }),
+      redirect: "manual",
       signal: AbortSignal.timeout(30_000),
       // Under the page's own policy, a browser may send the origin of a POST as "null".
       referrerPolicy: "same-origin",
     });
     if (response.status === 204) return "";
-    // Anything but plain text is a proxy's sign-in page.
-    const ours = response.headers.get("Content-Type")?.startsWith("text/plain");
-    return `${sentence((ours && (await response.text()).trim()) || SIGN_IN)}.`;
+    return `${sentence((response.status !== 401 && (await reasonOf(response))) || SIGN_IN)}.`;
   } catch {
     return `${sentence(SIGN_IN)}.`;
   }

@@ -3,8 +3,15 @@
 const SILENCE_MS = 20_000;
 const LONGEST_RETRY_MS = 10_000;
 
+const SIGNED_OUT = "your sign-in has ended, or the cluster does not accept it";
+
+/** The reason that our server gives for a refusal. Anything but plain text is the page of a proxy, and gives "". */
+export async function reasonOf(response) {
+  return response.headers.get("Content-Type")?.startsWith("text/plain") ? (await response.text()).trim() : "";
+}
+
 export class Stream {
-  /** "connecting", "live", "reconnecting" or "refused". */
+  /** "connecting", "live", "reconnecting", "refused" if a token may help, or "signed-out" behind a proxy. */
   state = "connecting";
   message = "";
   rows = new Map();
@@ -49,8 +56,10 @@ export class Stream {
         headers: token ? { Authorization: `Bearer ${token}` } : {},
         signal: AbortSignal.any([session, attempt.signal]),
         cache: "no-store",
+        // Only a proxy redirects, to a sign-in that a script cannot follow.
+        redirect: "manual",
       });
-      if (!response.ok) return this.#fail(response.status, await response.text());
+      if (!response.headers.get("Content-Type")?.includes("ndjson")) return await this.#fail(response, token);
       let pending = [];
       for await (const line of lines(response.body)) {
         if (session.aborted) return;
@@ -69,13 +78,17 @@ export class Stream {
     }
   }
 
-  #fail(status, text) {
-    this.message = text.trim().slice(0, 300);
-    if (status !== 401 && status !== 403) return;
+  async #fail(response, token) {
+    const { status, ok, type, headers } = response;
+    const reason = (await reasonOf(response)).slice(0, 300);
+    this.message = reason;
+    if (status !== 401 && status !== 403 && !ok && type !== "opaqueredirect") return;
+    const tokenMayHelp = reason && (token || headers.get("WWW-Authenticate") === "Bearer");
+    if (!tokenMayHelp) this.message = status === 403 && reason ? `you have no access to this page: ${reason}` : SIGNED_OUT;
     this.close();
     this.rows.clear();
     this.head = this.detail = null;
-    this.state = "refused";
+    this.state = tokenMayHelp ? "refused" : "signed-out";
     this.#onChange();
   }
 
