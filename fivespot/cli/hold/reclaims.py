@@ -14,7 +14,7 @@ from fivespot.controllers.scheduledmachine import read_stored_status, reported_o
 from fivespot.lending.bookings import Changes, add_reclaim, drop_expired, drop_reclaims, list_reclaims, new_reclaim
 from fivespot.lending.owners import owners_of
 from fivespot.lending.pause import TEXT_BYTES
-from fivespot.runtime import ConfigError, ForbiddenError, Key, Object
+from fivespot.runtime import ConfigError, Key, Object
 from fivespot.views.explanation.for_owner import ask_operator_to_end, owner_may_end
 from fivespot.views.summaries import summarize_machine
 
@@ -182,13 +182,7 @@ async def end_reclaims(run: Annotator) -> list[Outcome]:
                 await writer.store(obj, drop_reclaims(ended))
             still = "still " if ended else ""
             return Outcome(obj.key, f"is {still}{staying}; {obstacle(obj, staying)}", staying, failed=True)
-        try:
-            await writer.store(obj, drop_reclaims(filter(None, (*ended, emergency))))
-        except ForbiddenError:
-            if emergency is None or not writer.owns(obj):
-                raise
-            await writer.store(obj, drop_reclaims(ended))
-            return Outcome(obj.key, f"is still {emergency}; the owner's role ends no emergency", emergency, failed=True)
+        await writer.store(obj, drop_reclaims(filter(None, (*ended, emergency))))
         return Outcome(obj.key, f"is no longer reclaimed{coming}")
 
     return await writer.each(write)

@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 from dataclasses import replace
 
-from fivespot.contract.reclaim import Reclaim
+from fivespot.contract.reclaim import Emergency, Reclaim
 from fivespot.lending.owners import Owners
 from fivespot.runtime import Key
 from fivespot.runtime.client.identity import Identity
@@ -54,7 +54,8 @@ def owner_may_end(reclaim: Reclaim, owners: Owners, user: Identity) -> bool:
 
 
 def ask_operator_to_end(reclaim: Reclaim, machine: Key) -> Remedy:
-    advice = "the owner's role ends only your own reclaims on your own servers, so ask an operator to run"
+    limit = "no emergency" if isinstance(reclaim, Emergency) else "only your own reclaims on your own servers"
+    advice = f"the owner's role ends {limit}, so ask an operator to run"
     which = f"={reclaim.name}" if reclaim.name else ""
     return Remedy("AskOperator", advice, f"fivespot reclaim {machine} --end{which} --force")
 
