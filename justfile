@@ -127,6 +127,8 @@ build-controlplane:
     @-python -m controlplane.chromium
     @python -m release helm >/dev/null
     @-python -m release flux >/dev/null
+    @-python -m release oauth2-proxy >/dev/null
+    @-python -m controlplane.debian nginx >/dev/null
 
 # Start a real control plane and print its kubeconfig, until Ctrl-C (--help for options)
 controlplane *ARGS:

@@ -8,7 +8,7 @@ import sys
 from pathlib import Path
 
 from . import chart, image
-from .programs import FLUX, HELM, REPOSITORY, ReleaseError, run, say
+from .programs import FLUX, HELM, OAUTH2_PROXY, REPOSITORY, ReleaseError, run, say
 from .publish import check_version, publish
 from .registry import Registry
 
@@ -20,6 +20,10 @@ def _manifests(_: argparse.Namespace) -> None:
 
 def _helm(_: argparse.Namespace) -> None:
     print(HELM.find())
+
+
+def _oauth2_proxy(_: argparse.Namespace) -> None:
+    print(OAUTH2_PROXY.find())
 
 
 def _flux(_: argparse.Namespace) -> None:
@@ -71,6 +75,7 @@ def _parser() -> argparse.ArgumentParser:
     commands.add_parser("manifests", help="write the generated files of manifests/").set_defaults(run=_manifests)
     commands.add_parser("helm", help="print the path of helm, installing it if needed").set_defaults(run=_helm)
     commands.add_parser("flux", help="print the path of flux, installing it if needed").set_defaults(run=_flux)
+    commands.add_parser("oauth2-proxy", help="the same for oauth2-proxy").set_defaults(run=_oauth2_proxy)
     build = commands.add_parser(
         "image",
         description="Build the Containerfile with buildah, and write an OCI layout and two SBOMs to OUTPUT/ARCH.",

@@ -116,5 +116,6 @@ class GoProgram:
 
 HELM = GoProgram("helm", "4.2.0", "kubernetes-helm", "helm.sh/helm/v4/cmd/helm", version_argument="version")
 FLUX = GoProgram("flux", "2.8.8", "flux", "")
+OAUTH2_PROXY = GoProgram("oauth2-proxy", "7.15.1", "oauth2-proxy", "")
 SYFT = GoProgram("syft", "1.44.0", "syft", "github.com/anchore/syft/cmd/syft")
 GRYPE = GoProgram("grype", "0.110.0", "grype", "github.com/anchore/grype/cmd/grype")
