@@ -84,7 +84,7 @@ function renderSide({ now, gaps, viewer, signedIn, contact }) {
   if (!arrived && signedIn && (own.length || misses.length) && !location.search) navigate("?view=mine", { replace: true });
   arrived = true;
   const chosen = route();
-  const view = { now, zone: zoneOf(chosen.zone || LOCAL_ZONE), gaps };
+  const view = { now, zone: zoneOf(chosen.zone || LOCAL_ZONE), gaps, words: stream.head.words };
   const mine = chosen.view === "mine";
   $("app").hidden = $("zone").hidden = mine;
   $("owner").hidden = !mine;
