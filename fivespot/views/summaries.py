@@ -26,10 +26,11 @@ from fivespot.lending.health import (
 from fivespot.lending.kinds import MACHINES, Children, LendableKind, ScheduleId
 from fivespot.lending.owners import Owners, owners_of
 from fivespot.lending.pause import Pause, read_pause
+from fivespot.lending.servers import server_of
 from fivespot.lending.status import Status, mapping_at, read_instant, text_at, value_at
 from fivespot.runtime import Key, Object
 from fivespot.runtime.objects import group_of, rfc3339
-from fivespot.views.wording import problem_line, receipt_line, verdict_word
+from fivespot.views.wording import address_of, problem_line, receipt_line, verdict_word, whose
 
 _WARNINGS: Final = (
     "SpecWarnings",
@@ -136,6 +137,12 @@ class LendingSummary:
     reclaims: tuple[Reclaim, ...]
     set_name: str
     owners: Owners
+    address: str
+
+    @property
+    def whose(self) -> str:
+        """Its owners and its server while it is in trouble; otherwise empty."""
+        return whose(self.owners, self.address) if self.health.trouble is not None else ""
 
     @property
     def name(self) -> str:
@@ -220,6 +227,7 @@ def summarize(kind: LendableKind, obj: Object) -> LendingSummary:
         reclaims=tuple(with_emergency(head.annotations)),
         set_name=head.labels.get(names.LABEL_SET, "") if kind is MACHINES else "",
         owners=owners_of(mapping_at(body, "spec")),
+        address=address_of(server_of(mapping_at(body, "spec"))),
     )
 
 

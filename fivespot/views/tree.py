@@ -131,7 +131,8 @@ async def _lending(reader: ClusterReader, summary: LendingSummary, obj: Object) 
             Branch(target.kind, namespace, target.name, "scaled" if written else "not scaled", written, detail)
         )
     state, ok = status.phase or "no status", health.as_wanted and health.trouble is None
-    return Branch(summary.kind.resource.kind, *summary.key, state, ok, summary.headline, children, health_json(health))
+    headline = "; ".join(filter(None, (summary.whose, summary.headline)))
+    return Branch(summary.kind.resource.kind, *summary.key, state, ok, headline, children, health_json(health))
 
 
 async def _machine(reader: ClusterReader, owner: Object) -> list[Branch]:

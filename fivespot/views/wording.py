@@ -10,7 +10,8 @@ from fivespot.api.names import ProviderReason
 from fivespot.contract import clean
 from fivespot.lending.health import Code, Health, Problem
 from fivespot.lending.host_status import UnconfirmedHandback
-from fivespot.lending.servers import read_server
+from fivespot.lending.owners import Owners
+from fivespot.lending.servers import Server, read_server
 from fivespot.runtime.objects import rfc3339
 
 _FROZEN: Final = "frozen"
@@ -64,6 +65,17 @@ def server_of_handback(handback: UnconfirmedHandback) -> str:
     """Name the server that a Machine had. After an edit, or with a pool, the spec does not tell."""
     name = str(read_server(handback.server) or clean(handback.provider_id, 256))
     return f"server {name}" if name else "its server"
+
+
+def address_of(server: Server | None) -> str:
+    """Write a server's address without the usual port, or else its hostID; "" if it has neither."""
+    return "" if server is None else clean(server.endpoint.removesuffix(":22") or server.host_id, 256)
+
+
+def whose(owners: Owners, address: str = "") -> str:
+    """Say whom to tell of a server in trouble, and where to log in; "" if neither is known."""
+    people = clean(listed([*owners.users, *owners.groups]), 256)
+    return ", ".join(filter(None, (people and f"owner {people}", address and f"server {address}")))
 
 
 def count(number: int, noun: str) -> str:

@@ -7,11 +7,8 @@ from datetime import datetime
 from functools import partial
 
 from fivespot.cli.zones import in_one_zone
-from fivespot.contract import clean
 from fivespot.lending.kinds import LENDABLE, MACHINES, LendableKind, ScheduleId
-from fivespot.lending.owners import owners_of
-from fivespot.lending.status import value_at
-from fivespot.runtime import Change, ChangeType, Key, Object, Resource
+from fivespot.runtime import Change, ChangeType, Key, Resource
 from fivespot.views.summaries import (
     ClusterMachineSummary,
     LendingSummary,
@@ -20,7 +17,7 @@ from fivespot.views.summaries import (
     summarize_cluster_machine,
     summarize_schedule,
 )
-from fivespot.views.wording import listed, problem_word, receipt_line
+from fivespot.views.wording import problem_word, receipt_line
 
 
 class Board:
@@ -41,7 +38,6 @@ class Board:
         self.lendings: dict[LendableKind, dict[Key, LendingSummary]] = {kind: {} for kind in LENDABLE.values()}
         self.machines = self.lendings[MACHINES]
         self._cluster_machines: dict[Key, ClusterMachineSummary] = {}
-        self._owners: dict[tuple[LendableKind, Key], str] = {}
 
     def name(self, namespace: str, name: str) -> str:
         return f"{namespace}/{name}" if self._namespaces else name
@@ -50,10 +46,6 @@ class Board:
         """Return the Machine that a ScheduledMachine owns."""
         found = self._cluster_machines.get(row.key)
         return found if found is not None and found.owner == row.uid else None
-
-    def owners(self, row: LendingSummary) -> str:
-        """Name the users and groups in ``spec.owners``; "" if there are none."""
-        return self._owners.get((row.kind, row.key), "")
 
     def schedule_changed(self, kind: str, change: Change) -> None:
         old = self.schedules.pop(ScheduleId(change.key.namespace, kind, change.key.name), None)
@@ -74,10 +66,8 @@ class Board:
         rows, say = self.lendings[kind], partial(self._line, kind.resource.kind, change.key)
         old = rows.pop(change.key, None)
         if change.type is ChangeType.DELETED:
-            self._owners.pop((kind, change.key), None)
             say("gone")
             return
-        self._owners[kind, change.key] = _name_owners(change.object)
         new = rows[change.key] = summarize(kind, change.object)
         status = new.status
         if status.phase and (old is None or (old.status.phase, old.status.reason) != (status.phase, status.reason)):
@@ -86,7 +76,8 @@ class Board:
         for each in new.health.troubles:
             # The line about the phase has said the problem that gives Ready its reason.
             if (each.code, each.reason) not in known and each.reason != status.reason:
-                say(problem_word(each.code) or status.phase, each.reason, each.message)
+                message = "; ".join(filter(None, (new.whose, each.message)))
+                say(problem_word(each.code) or status.phase, each.reason, message)
         if (receipt := receipt_line(new.health)) and (old is None or receipt_line(old.health) != receipt):
             say(receipt)
         if new.taken_back and (old is None or old.taken_back != new.taken_back):
@@ -109,11 +100,6 @@ class Board:
         where = f"{key.namespace}/" if self._namespaces and key.namespace else ""
         text = state + (f" ({reason})" if reason else "") + (f": {message}" if message else "")
         self._say(f"{where}{kind}/{key.name}", in_one_zone(text, self.local))
-
-
-def _name_owners(obj: Object) -> str:
-    owners = owners_of({"owners": value_at(obj.decode(truncate=True), "spec", "owners")})
-    return clean(listed([*owners.users, *owners.groups]), 256)
 
 
 def short_time(instant: datetime, now: datetime) -> str:

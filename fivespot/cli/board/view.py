@@ -19,7 +19,7 @@ from fivespot.lending.health import Code
 from fivespot.lending.kinds import Children, LendableKind
 from fivespot.runtime import Key
 from fivespot.views.summaries import LendingSummary, ScheduleSummary, with_late_members
-from fivespot.views.wording import count, natural
+from fivespot.views.wording import count, natural, whose
 
 from .feed import ActivityFeed, Line
 from .keys import DOWN, PAGE_DOWN, PAGE_UP, UP
@@ -158,7 +158,7 @@ class BoardView:
             Text(more, style="dim"),
             *_table(
                 ("  NAME", "SCHEDULE", "PHASE", "MACHINE", "NODE", "MESSAGE"),
-                [self._machine(row) for row in shown],
+                [self._machine(row, wide=wide) for row in shown],
                 wide=wide,
             ),
             Text("  ") + Text("   ").join(marks),
@@ -176,14 +176,14 @@ class BoardView:
             Text(in_one_zone(row.problem(now) or row.message, board.local)),
         ]
 
-    def _machine(self, row: LendingSummary) -> list[Text]:
+    def _machine(self, row: LendingSummary, *, wide: bool) -> list[Text]:
         board, mark = self._board, _mark(row)
         machine = board.cluster_machine(row)
         cursor, style = (">", "reverse") if (row.kind, row.key) == self.selected else (" ", "")
         message = in_one_zone(row.headline, board.local)
-        if mark == _FAILED and (owners := board.owners(row)):
+        if mark == _FAILED and (owners := whose(row.owners, row.address if wide else "")):
             # A narrow terminal cuts the message off, so the people to be told come first.
-            message = f"owner {owners}; {message}"
+            message = f"{owners}; {message}"
         return [
             Text.assemble(mark, cursor, (board.name(row.key.namespace, row.name), style)),
             Text(row.schedule.name),

@@ -16,7 +16,7 @@ from fivespot.lending.health import Code, State
 from fivespot.lending.kinds import SCHEDULED_MACHINES
 from fivespot.runtime import Resource
 from fivespot.views.summaries import LendingSummary
-from fivespot.views.wording import listed
+from fivespot.views.wording import listed, whose
 
 from .sample import (
     HOURS,
@@ -161,7 +161,7 @@ def _handing_back(board: Board) -> str:
 
 
 def _morning(board: Board) -> str:
-    late = [f"{row.name} (owner {board.owners(row)})" for row in _servers(board) if row.health.problem(Code.LATE)]
+    late = [f"{row.name} ({whose(row.owners)})" for row in _servers(board) if row.health.problem(Code.LATE)]
     return f"{_share(board, State.DOWN)} are back. Late: {listed(late) or 'none'}."
 
 

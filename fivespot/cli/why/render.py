@@ -27,6 +27,8 @@ from fivespot.views.wording import count, listed, verdict_word
 from .ask import Answer
 
 _LABEL: Final = 11
+_OWNERS: Final = 10
+"""Hosts of a set whose owners are listed."""
 _NARROWEST: Final = 40
 _COLOURS: Final = {Settled.AS_WANTED: "green", Settled.NOT_AS_WANTED: "yellow", Settled.CANNOT_TELL: "red"}
 
@@ -93,6 +95,10 @@ def _of_schedule(e: ScheduleExplanation, page: _Page) -> Iterator[str]:
 
 
 def _of_reported(e: ReportedExplanation, page: _Page) -> Iterator[str]:
+    owners = [f"{name}: {whose}" for name, whose in e.whose.items()]
+    if len(owners) > _OWNERS:
+        owners[_OWNERS:] = [f"and {len(owners) - _OWNERS} more"]
+    yield from _list(page, "To tell", owners)
     yield from _wrapped(page, "Schedule", f"{e.subject.schedule.label}: {e.schedule_state}")
     elsewhere = "\n".join([e.headline, *(cause.message for cause in e.causes)])
     said = [

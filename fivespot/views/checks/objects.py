@@ -174,7 +174,8 @@ def _worth_reporting(lending: LendingSummary, obj: Object) -> list[Problem]:
 
 def _sentence(lending: LendingSummary, problem: Problem) -> str:
     now = f"; now: {obstacle}" if (obstacle := _obstacle(lending, problem)) else ""
-    return f"{lending.path} is {lending.status.phase} ({problem.reason}): {problem_line(problem)}{now}"
+    subject = f"{lending.path} ({lending.whose})" if lending.whose else lending.path
+    return f"{subject} is {lending.status.phase} ({problem.reason}): {problem_line(problem)}{now}"
 
 
 def _obstacle(lending: LendingSummary, problem: Problem) -> str:

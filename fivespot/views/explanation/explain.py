@@ -1,4 +1,4 @@
-"""Puts an evaluation in words. Nothing is decided here, and nothing of an embedded spec is shown."""
+"""Puts an evaluation in words. Nothing is decided here, and of an embedded spec only the address is shown."""
 
 from __future__ import annotations
 
@@ -15,14 +15,16 @@ from fivespot.controllers.scheduledmachine import Snapshot, describe_step
 from fivespot.lending.cluster_api import Known
 from fivespot.lending.controls import CAUSES, Want
 from fivespot.lending.health import WORKLOAD_CONDITIONS, Announced, Code, Health, State, health_of
-from fivespot.lending.status import Status, read_instant
+from fivespot.lending.owners import owners_of
+from fivespot.lending.servers import server_of
+from fivespot.lending.status import Status, mapping_at, read_instant
 from fivespot.views.explanation.coming import Next, coming
 from fivespot.views.explanation.judge import Evaluated
 from fivespot.views.explanation.live import Unread
 from fivespot.views.explanation.remedies import remedies
 from fivespot.views.explanation.verdict import Remedy, Settled
 from fivespot.views.summaries import summarize_machine
-from fivespot.views.wording import problem_phrase, receipt_line, verdict_word
+from fivespot.views.wording import address_of, problem_phrase, receipt_line, verdict_word, whose
 
 _TEXT: Final = 2048
 """Bytes of the longest text that is shown; a status message may have half of it."""
@@ -223,6 +225,9 @@ def _headline(evaluated: Evaluated, health: Health | None, message: str) -> str:
     name = f"{snapshot.head.namespace}/{snapshot.head.name}"
     if health is None:
         return f"cannot tell whether {name} is as wanted: {message or _unreadable(snapshot)}"
+    spec = mapping_at(evaluated.body, "spec")
+    if health.trouble is not None and (owned := whose(owners_of(spec), address_of(server_of(spec)))):
+        name = f"{name} ({owned})"
     if health.settled and not health.late:
         return f"{name} {_settled_phrase(evaluated, health)}"
     if snapshot.head.deleting:

@@ -30,7 +30,7 @@ from fivespot.views.explanation.live import LiveInputs, Unread
 class Evaluated:
     """The controller's present decision and its inputs.
 
-    :param body: the ScheduledMachine as stored; it holds the embedded specs, so nothing of its spec may be shown.
+    :param body: the ScheduledMachine as stored; it holds the embedded specs, of which only the address may be shown.
     :param status: what the controller would report.
     :param provider: the schedule object, where it can be read.
     :param plurals: the resource of each kind that was looked up, for commands.

@@ -10,6 +10,7 @@ from typing import Any
 from fivespot.api import Reason, names
 from fivespot.lending.health import Code, Silent
 from fivespot.lending.kinds import Children
+from fivespot.lending.owner_words import return_problem
 from fivespot.lending.status import HostNote
 from fivespot.runtime import ApiError, ConfigError
 from fivespot.runtime.objects import rfc3339
@@ -25,6 +26,7 @@ class ReportedExplanation:
     """The report of the controller, and the state of the schedule.
 
     :param causes: what is wrong with the hosts of a set.
+    :param whose: by name, the owners and the address of each host whose return has a problem.
     """
 
     subject: LendingSummary
@@ -32,6 +34,7 @@ class ReportedExplanation:
     schedule_state: str
     causes: tuple[SharedCause, ...]
     remedies: tuple[Remedy, ...]
+    whose: dict[str, str]
 
     @property
     def settled(self) -> Settled:
@@ -92,7 +95,8 @@ async def explain_reported(reader: ClusterReader, subject: LendingSummary, now: 
     if has_members and not fine:
         command = f"fivespot why -n {namespace} -l {names.LABEL_SET}={name}"
         remedies.append(Remedy("ExplainMembers", "for a line about each host", command))
-    return ReportedExplanation(subject, now, state.word, tuple(causes), tuple(remedies))
+    whose = {member.name: member.whose for member in members if member.whose and return_problem(member.health)}
+    return ReportedExplanation(subject, now, state.word, tuple(causes), tuple(remedies), whose)
 
 
 async def _read_members(reader: ClusterReader, subject: LendingSummary, now: datetime) -> list[LendingSummary]:

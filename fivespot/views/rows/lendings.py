@@ -27,6 +27,7 @@ from fivespot.lending.status import Status, read_instant
 from fivespot.runtime import Head, Key, Object
 from fivespot.runtime.errors import ProtocolError
 from fivespot.runtime.objects import share
+from fivespot.views.wording import address_of
 
 from .model import CapacityRow, MachineRow, RowProblem, RowReclaim, seconds, stamp, text
 from .overdue import first_missed_deadline
@@ -226,6 +227,7 @@ def _machine(
         reclaims=reclaims,
         booking_lead=int((_ANY_CLOSE - terms.unwanted_for_booking(_ANY_CLOSE)).total_seconds()) if reclaims else 0,
         owners=owners_of({"owners": spec.owners}) or None,
+        address=address_of(server),
         server_keys=_digests(server.keys) if server else (),
         server_searches=_digests(server.searches) if server else (),
     )

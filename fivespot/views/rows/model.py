@@ -69,7 +69,8 @@ class MachineRow(_Row, frozen=True, tag="machine"):
     :param reclaim: by whom, until when and why it is reclaimed; ``reclaim_end`` is None if that has no end.
     :param reclaims: those in force and to come, with the first booking under another name of the server.
     :param booking_lead: the seconds before a booking from which the machine is not wanted.
-    :param server_keys: digests of the server's ``keys``; the page gets nothing of an embedded spec, such as an address.
+    :param address: of the server. The page gets nothing else of an embedded spec.
+    :param server_keys: digests of the server's ``keys``.
     :param server_searches: those of its ``searches``. A row that has one of them as a key names the same server.
     :param set: the ScheduledMachineSet that it is a member of.
     :param entered: the beginning of ``state``, for where ``past`` does not have it.
@@ -117,6 +118,7 @@ class MachineRow(_Row, frozen=True, tag="machine"):
     reclaims: tuple[RowReclaim, ...] = ()
     booking_lead: int = 0
     owners: Owners | None = None
+    address: str = ""
     server_keys: tuple[str, ...] = ()
     server_searches: tuple[str, ...] = ()
     set: str = ""

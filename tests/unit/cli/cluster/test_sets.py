@@ -12,6 +12,7 @@ from fivespot.cli.cluster.session import Session
 from fivespot.contract.reclaim import read_ordinary_reclaim
 from fivespot.controllers.scheduledmachineset import SETS, build
 from fivespot.lending.kinds import LENDABLE
+from simulation.fleet import SWITCHES
 from simulation.lab import hosts, template
 
 
@@ -156,3 +157,14 @@ def test_why_prints_a_cause_once_and_counts_more_hosts_than_the_status_names(fle
     assert len(answer["trouble"]) == 20
     text = rig.run("why sms/lab").stdout
     assert (text.count("prdo"), "and 17 more" in text) == (1, True)
+
+
+def test_every_view_says_whose_server_is_late_and_where_it_is(fleet, rig):
+    stuck = {"address": "198.51.100.77", "delete": "Never"}
+    create(rig, [{"name": "a", "owners": {"groups": ["acoustics"]}, "infrastructure": stuck}, {"name": "b"}])
+    assert "acoustics" not in rig.run("tree").stdout
+    rig.of(SWITCHES, "hours").edit(enabled=False)
+    rig.wait(3600)
+    for command in ("why a", "why --all", "why sms/lab", "tree", f"doctor -n {rig.namespace} --check machines"):
+        said = rig.run(command).stdout
+        assert ("acoustics" in said, "198.51.100.77" in said) == (True, True), said
