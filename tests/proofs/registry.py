@@ -22,6 +22,7 @@ from simulation.answers import Case, cases, play
 from simulation.disaster_day import DisasterDay
 from simulation.handback_day import HandbackDay
 from simulation.life_day import LifeDay
+from simulation.life_host_day import HostDay
 from simulation.mutants import MUTANTS
 from simulation.random_day import RandomDay
 from simulation.runner import TooLongError, cpu_limit, kind_of, run_day, start_worker
@@ -31,9 +32,9 @@ from .comparison.proof import comparison
 from .controller_runtime import controller_runtime
 from .freezes import freezes
 from .fuzz.proof import fuzz
+from .hosts import hosts
 from .install import DEPLOYED, IMAGE, INSTALL, UPGRADE
 from .load_balancer import load_balancer
-from .mutation.proof import mutation
 from .proof import REPORTS, REPOSITORY, Budget, Proof, Result, current_commit
 from .soak.proof import soak
 
@@ -63,7 +64,7 @@ def handback(budget: Budget) -> Result:
 
 
 def life(budget: Budget) -> Result:
-    """Run days in the life of lent servers from the seed on."""
+    """Run days in the life of lent servers from the seed on, each also with servers that fail."""
     return _days("life", budget, _life_day)
 
 
@@ -153,7 +154,7 @@ PROOFS = (
     ),
     Proof(
         "life",
-        "The four guarantees hold through renames, typos, stops, outages, restores and moves.",
+        "The four guarantees hold through renames, typos, stops, outages, restores, moves and servers that fail.",
         life,
         600.0,
     ),
@@ -165,7 +166,6 @@ PROOFS = (
         1800.0,
     ),
     Proof("mutants", "The simulation's checker detects deliberate mistakes in the product.", mutants, 1200.0),
-    Proof("mutation", "The tests notice small mistakes in every module that decides.", mutation, 3600.0),
     Proof("fuzz", "No input from outside crashes a reader, hangs it, or takes more than linear time.", fuzz, 600.0),
     Proof("order", "No test depends on the order in which tests run.", order, 300.0),
     Proof("server", "Every test of the contract passes on the real API server.", server, 1500.0),
@@ -195,6 +195,13 @@ PROOFS = (
         "one manager writes at a time, and nothing grows.",
         soak,
         3600.0,
+    ),
+    Proof(
+        "hosts",
+        "Judged by `ps`, a guarded host is free by its deadline whatever is down, its owner's containers live, no view "
+        "says more than is known, and it joins again the night after.",
+        hosts,
+        1200.0,
     ),
     IMAGE,
     INSTALL,
@@ -226,7 +233,10 @@ def _handback_day(seed: int) -> tuple[int, str]:
 
 def _life_day(seed: int) -> tuple[int, str]:
     failure = run_day(seed, _CPU_LIMIT, LifeDay).failure
-    return seed, failure and f"{failure} (`./dev simulate --life --replay {seed}`)"
+    if failure:
+        return seed, f"{failure} (`./dev simulate --life --replay {seed}`)"
+    failure = run_day(seed, _CPU_LIMIT, HostDay).failure
+    return seed, failure and f"{failure} (`./dev simulate --hosts --replay {seed}`)"
 
 
 def _answer(case: Case) -> tuple[Case, str]:

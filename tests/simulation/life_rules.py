@@ -17,7 +17,7 @@ from .life_notes import one_server
 from .life_plan import END, LOOK, MIN_DRAIN, RESERVE
 from .spans import Spans
 
-__all__ = ["judge"]
+__all__ = ["Member", "judge"]
 
 _MINUTE = 60
 _DUE = 30
@@ -47,7 +47,7 @@ def judge(plan, notes, listed, counts):
     found += (f"server/forgotten: {what}" for what in _forgotten(notes, counts))
     for name in notes.seen:
         for terms in plan.sides:
-            member = _Member(name, terms, notes, counts)
+            member = Member(name, terms, notes, counts)
             for guarantee, checks in member.checks().items() if member.exists else ():
                 found += (f"{guarantee}/{check.__name__}: {name} {what}" for check in checks for what in check())
     return found
@@ -76,7 +76,7 @@ def _union(spans):
     return reduce(or_, spans, Spans())
 
 
-class _Member:
+class Member:
     """A name, while it has the terms of one set."""
 
     def __init__(self, name, terms, notes, counts):
@@ -179,8 +179,11 @@ class _Member:
         """A machine that nothing will hand back says so as soon as its schedule gives no verdict."""
         unresolved = self.when(lambda seen: seen.unresolved and not seen.hands_back and not seen.misspelt)
         wanted = self.running - self.disabled - self.deleting - self.taken_back - self.blocked
-        for lending, close, binding in self.promises():
-            booked = _union(map(self.bookings.noted, self.bookings.before(lending, close + self.terms.deadline)))
+        for _, close, binding in self.promises():
+            # B13.5: a booking before the deadline hands the machine back, whichever Machine of the window runs then.
+            deadline = close + self.terms.deadline
+            bookings = [stop for lending in self.lendings for stop in self.bookings.before(lending, deadline)]
+            booked = _union(map(self.bookings.noted, bookings))
             must = (binding & unresolved & self.doubtful & wanted & self.attended - booked).lasted(PROMPT)
             # A8: a schedule that fails after it has reported its close leaves a machine that is on its way out. One
             # that is broken at the close reports it once it is repaired and a manager runs.

@@ -14,6 +14,7 @@ from fivespot.lending.control_inputs import (
     Switches,
     read_own_controls,
     ruling_at,
+    with_host,
 )
 from fivespot.lending.controls import Want
 from fivespot.lending.servers import Server, read_server, server_at
@@ -28,6 +29,9 @@ _INDEX: Final = "server"
 _STOPPED_ON: Final = b'"stoppedOn"'
 """Searched for in the bytes, so that the status writes of an ordinary flip are not decoded."""
 _LONGEST_FIELD: Final = 2048
+
+_KEPT_BY_OWNER: Final = b'"keptByOwner"'
+"""The only control that is in status. A change of it concerns the other names too."""
 
 
 class _Endpoint(msgspec.Struct, frozen=True, gc=False):
@@ -113,6 +117,10 @@ class ServerUsers:
         if before is not None and before != server:
             self._enqueue_others(key, (before,))
 
+    def names_on(self, key: Key, server: Server) -> set[Key]:
+        """Return the other names that have objects on a server."""
+        return self._marked(key, server)
+
     def object_changed(self, change: Change) -> None:
         """Enqueue the other names of the server of an object that came, began to go, or went."""
         head = change.object.head
@@ -126,6 +134,8 @@ class ServerUsers:
 
     def _scheduled_machine_changed(self, change: Change) -> None:
         old, key = change.old, change.key
+        if old is not None and (_KEPT_BY_OWNER in old.raw) != (_KEPT_BY_OWNER in change.object.raw):
+            self._enqueue_others(change.key, filter(None, (server_named(old), _stopped_on(old))))
         if change.initial or (change.same_generation and old and old.head.annotations == change.head.annotations):
             return
         servers = [read(obj) for obj in (old, change.object) if obj is not None for read in (server_named, _stopped_on)]
@@ -185,6 +195,8 @@ class ServerUsers:
 def _taken_back(obj: Object, server: Server, now: datetime) -> TakenBack | None:
     """Return the block that a ScheduledMachine puts on the other names of its server, if any."""
     own = read_own_controls(_spec(obj), obj.head.annotations)
+    if _KEPT_BY_OWNER in obj.raw:
+        own = with_host(own, stored_status_of(obj).host.evidence, now)
     ruling = ruling_at(now, own)
     if not ruling.cause.blocks_server or not stored_status_of(obj).blocks_server(ruling.cause):
         return None
