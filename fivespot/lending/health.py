@@ -394,7 +394,9 @@ def _problems_of_set(status: Status, counts: HostCounts) -> Iterator[Problem]:
 def _failure(status: Status) -> Iterator[Problem]:
     stalled = status.condition(ConditionType.STALLED)
     if stalled.is_true:
-        yield _from(Code.FAILED, stalled)
+        # The condition may go on with commands after the cause. Views show those apart, where there is room.
+        cause_alone = status.message if stalled.message.startswith(f"{status.message}; ") else stalled.message
+        yield _from(Code.FAILED, stalled)._replace(message=cause_alone)
     elif status.phase == Phase.ERROR:
         # Reconciling is read, because the reason of Ready names the schedule's problem while it has one.
         cause = status.condition(ConditionType.RECONCILING) or status.condition(ConditionType.READY)

@@ -221,11 +221,11 @@ def _machine(evaluated: Evaluated) -> Iterator[Remedy]:
     if evaluated.remembered and plan.phase is Phase.ERROR:
         yield from _refused(evaluated, plan.reason)
     if plan.reason in (Reason.PROVISIONING_STALLED, Reason.DELETION_STALLED) and snapshot.awaited is not None:
-        yield Remedy(
-            "DescribeChild",
-            f"the provider of {snapshot.awaited} needs help; to see what it reports",
-            f"kubectl -n {namespace} describe {snapshot.awaited.resource.qualified} {name}",
-        )
+        describe = f"kubectl -n {namespace} describe {snapshot.awaited.resource.qualified} {name}"
+        repairs = {repair.command: repair.advice for repair in plan.repairs}
+        needs_help = f"the provider of {snapshot.awaited} needs help; to see what it reports"
+        yield Remedy("DescribeChild", repairs.pop(describe, needs_help), describe)
+        yield from (Remedy("RepairChild", advice, command) for command, advice in repairs.items())
     if plan.reason == "ReplacementDelayed":
         yield Remedy(
             "ListEvents",

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from datetime import datetime
+from typing import NamedTuple
 
 import msgspec
 
@@ -113,11 +114,24 @@ class StepResults(msgspec.Struct):
     taints_lost: Head | None = None
 
 
+class Repair(NamedTuple):
+    """Something that a person can do about a stall."""
+
+    advice: str
+    command: str
+
+
+def with_repairs(message: str, repairs: tuple[Repair, ...]) -> str:
+    """Return the text for condition Stalled and its Warning, whose readers may have nothing but kubectl."""
+    return "; ".join([message, *(f"{advice}: {command}" for advice, command in repairs)])
+
+
 class Plan(msgspec.Struct, frozen=True):
     """The outcome of one decision.
 
     :param quiet: status stays as it is, because nothing is known yet (a restart, a cache that has not synced).
     :param stalled: only a person can help.
+    :param repairs: how they can. These are kept out of ``message``, which views show in one line.
     :param stopped: an administrator has stopped everything, so the plan has no steps.
     :param settled: the machine is as wanted, and no step is in progress.
     :param wake: the earliest instant at which the decision changes by itself.
@@ -139,6 +153,7 @@ class Plan(msgspec.Struct, frozen=True):
     quiet: bool = False
     settled: bool = False
     stalled: bool = False
+    repairs: tuple[Repair, ...] = ()
     paused: bool = False
     stopped: bool = False
     machine: MachineView | None = None

@@ -17,7 +17,7 @@ from fivespot.runtime.telemetry import EventNote
 
 from ..observe.snapshot import Child, ChildRole, Complaint, Question, Snapshot
 from .common_plans import ask, waking
-from .plan import PatchMachine, Plan
+from .plan import PatchMachine, Plan, Repair, with_repairs
 
 
 def while_starting(snapshot: Snapshot, plan: Plan, machine: MachineView) -> Plan:
@@ -34,11 +34,9 @@ def while_starting(snapshot: Snapshot, plan: Plan, machine: MachineView) -> Plan
     if not complaint.failed and child.role is not ChildRole.BOOTSTRAP:
         return plan
     what = "has no bootstrap data" if child.role is ChildRole.BOOTSTRAP else "is not provisioned"
-    remedy = (
-        f"correct spec.{child.role.field}, which replaces the Machine, or what the provider names: "
-        f"{_kubectl('describe', child)}{_wake(child)}"
-    )
-    return _stalled(plan, Reason.PROVISIONING_STALLED, child, what, complaint, remedy)
+    advice = f"correct spec.{child.role.field}, which replaces the Machine, or what the provider names"
+    repairs = (Repair(advice, _kubectl("describe", child)), *_wake(child))
+    return _stalled(plan, Reason.PROVISIONING_STALLED, child, what, complaint, repairs)
 
 
 def while_removing(snapshot: Snapshot, plan: Plan) -> Plan:
@@ -63,10 +61,11 @@ def while_removing(snapshot: Snapshot, plan: Plan) -> Plan:
         due = _after(snapshot, snapshot.timings.teardown_limit, *since)
         if snapshot.machine is not None and snapshot.machine.provider_id and snapshot.now < due:
             return waking(plan, due)
-    remedy = f"check that the provider runs, and give the object what it lacks: {_kubectl('edit', child)}{_wake(child)}"
+    advice = "check that the provider runs, and give the object what it lacks"
+    repairs = (Repair(advice, _kubectl("edit", child)), *_wake(child))
     if complaint.hostless and REMOTE_FINALIZER in child.head.finalizers:
-        remedy = f"it got no host from its pool, so there is nothing to clean up; let it go: {_let_go(child)}"
-    return _stalled(plan, Reason.DELETION_STALLED, child, "is not released", complaint, remedy)
+        repairs = (Repair("it got no host from its pool, so there is nothing to clean up; let it go", _let_go(child)),)
+    return _stalled(plan, Reason.DELETION_STALLED, child, "is not released", complaint, repairs)
 
 
 def _only_waits(snapshot: Snapshot, plan: Plan) -> bool:
@@ -84,12 +83,12 @@ def _kubectl(verb: str, child: Child) -> str:
     return f"kubectl -n {child.head.namespace} {verb} {child.resource.qualified} {child.head.name}"
 
 
-def _wake(child: Child) -> str:
-    """Return the end of a remedy for a provider that looks again only when its object changes."""
+def _wake(child: Child) -> list[Repair]:
+    """Return the further step for a provider that looks again only when its object changes."""
     if child.group_kind.kind not in BACK_OFF:
-        return ""
+        return []
     annotate = f'{_kubectl("annotate", child)} --overwrite {names.GROUP}/retry="$(date +%s)"'
-    return f"; after you have added a Secret or a host, make the provider look again: {annotate}"
+    return [Repair("after you have added a Secret or a host, make the provider look again", annotate)]
 
 
 def _let_go(child: Child) -> str:
@@ -103,8 +102,14 @@ def _let_go(child: Child) -> str:
     return f"{_kubectl('patch', child)} --type=json -p '{json.dumps(steps, separators=(',', ':'))}'"
 
 
-def _stalled(plan: Plan, reason: Reason, child: Child, what: str, complaint: Complaint, remedy: str) -> Plan:
+def _stalled(
+    plan: Plan, reason: Reason, child: Child, what: str, complaint: Complaint, repairs: tuple[Repair, ...]
+) -> Plan:
     says = f"its provider says: {complaint.text}" if complaint.text else "its provider gives no reason"
-    message = f"{child.group_kind.kind} {child.head.name} {what}, and {says}; {remedy}"
-    event = EventNote(reason=reason, message=message, warning=True, once=f"{child.head.uid}/{reason}")
-    return replace(plan, reason=reason, message=message, stalled=True, repeated=True, events=(*plan.events, event))
+    message = f"{child.group_kind.kind} {child.head.name} {what}, and {says}"
+    event = EventNote(
+        reason=reason, message=with_repairs(message, repairs), warning=True, once=f"{child.head.uid}/{reason}"
+    )
+    return replace(
+        plan, reason=reason, message=message, stalled=True, repairs=repairs, repeated=True, events=(*plan.events, event)
+    )

@@ -24,7 +24,7 @@ from fivespot.runtime.objects import ConditionStatus, replace, rfc3339
 from ..decide.down import in_words, reference_changed
 from ..decide.late import Timeliness, timeliness
 from ..decide.launchable import launchable, shown_check
-from ..decide.plan import Plan
+from ..decide.plan import Plan, with_repairs
 from ..observe.snapshot import Child, Snapshot
 from .calendar_end import calendar_warning
 from .history import with_history
@@ -235,7 +235,7 @@ def _conditions(
     moving = not plan.settled and not plan.stalled
     optional = {
         ConditionType.RECONCILING: Condition("Reconciling", "True", plan.reason, plan.message) if moving else None,
-        ConditionType.STALLED: Condition("Stalled", "True", plan.reason, plan.message) if plan.stalled else None,
+        ConditionType.STALLED: _stalled(plan) if plan.stalled else None,
         ConditionType.UP_TO_DATE: _up_to_date(snapshot, plan.machine),
         ConditionType.PAUSED: _paused(snapshot, plan),
         ConditionType.LATE: late,
@@ -277,6 +277,10 @@ def _schedule_conditions(snapshot: Snapshot, plan: Plan) -> list[Condition]:
     if kept is not None and kept.status == scheduled.status and kept.reason == scheduled.reason:
         scheduled = kept
     return [scheduled] if resolved is None else [resolved, scheduled]
+
+
+def _stalled(plan: Plan) -> Condition:
+    return Condition("Stalled", "True", plan.reason, with_repairs(plan.message, plan.repairs))
 
 
 def _ready(snapshot: Snapshot, plan: Plan) -> Condition:

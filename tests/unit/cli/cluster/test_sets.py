@@ -168,3 +168,6 @@ def test_every_view_says_whose_server_is_late_and_where_it_is(fleet, rig):
     for command in ("why a", "why --all", "why sms/lab", "tree", f"doctor -n {rig.namespace} --check machines"):
         said = rig.run(command).stdout
         assert ("acoustics" in said, "198.51.100.77" in said) == (True, True), said
+        assert "kubectl" not in said.partition("To do")[0]
+    [repair] = [each["command"] for each in rig.json("why a")["remedies"] if each["code"] == "RepairChild"]
+    assert repair in rig.named("a").condition("Stalled")["message"]
