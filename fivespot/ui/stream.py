@@ -66,7 +66,9 @@ class ViewerStream:
         clock: Clock,
         *,
         actions: bool,
+        contact: str,
     ) -> None:
+        self._contact = contact
         self._actions = actions
         self._authorization = request.headers.get("authorization", "")
         self._viewers = viewers
@@ -134,6 +136,7 @@ class ViewerStream:
             "synced": self._sources.synced,
             "identity": viewer.name,
             "viewer": {"user": viewer.user, "groups": viewer.groups, "actions": self._actions},
+            "contact": self._contact,
             "signedIn": viewer.reviewed,
             "notices": list(self._sources.notices()),
             "words": OWNER_WORDS,

@@ -8,6 +8,7 @@ from playwright.sync_api import expect
 from browser.pages import PHONE, expect_at, press, screenshot, server, violations
 from browser.site import open_site
 from fivespot.api import names
+from fivespot.contract.reclaim import read_reclaims
 from fivespot.lending.bookings import new_reclaim
 from fivespot.lending.kinds import SCHEDULED_MACHINES
 from fivespot.lending.pause import Pause
@@ -72,6 +73,7 @@ def test_an_owner_keeps_a_day_takes_a_server_back_and_undoes_it_on_a_phone(site,
     assert page.locator("html").evaluate("page => page.scrollWidth") <= 390
     screenshot(page, "owner")
     two.get_by_role("button", name="Undo").click()
+    dialog.get_by_role("button", name="Lend it").click()
     expect(two).to_contain_text("Lent until 07:00 tomorrow")
 
     site.skip_to(november(25, 6, 4))
@@ -165,3 +167,85 @@ def test_a_held_server_that_is_back_is_lent_again_after_the_end_of_the_hold(site
     expect(server(page, "desk-1")).to_contain_text("YoursIt will be lent again at 22:00 today.")
     expect(server(page, "desk-2")).to_contain_text("YoursIt will be lent again at 19:00 tomorrow.")
     expect(server(page, "desk-3")).to_contain_text("YoursLending is turned off")
+
+
+def reclaims_of_ana(site, name):
+    stored = site.call(site.client.get, SCHEDULED_MACHINES, Key("default", name))
+    return [each for each in read_reclaims(stored.head.annotations) if each.is_by("ana")]
+
+
+@pytest.mark.parametrize(
+    ("hours_in_berlin", "viewers_zone", "kept_until"),
+    [
+        ([("22:00", "01:00"), ("02:30", "05:00")], "Europe/Berlin", november(27, 4)),
+        ([("20:00", "06:00")], "Pacific/Auckland", november(27, 5)),
+        ([("10:00", "16:00")], "Europe/Berlin", november(27, 6)),
+    ],
+)
+def test_the_night_after_a_day_is_kept_wherever_it_lies(site, visit, hours_in_berlin, viewers_zone, kept_until):
+    windows = [{"days": ["mon-sun"], "start": start, "end": end} for start, end in hours_in_berlin]
+    site.call(edit, site.client, HOURS, "default/nights", {"spec": {"windows": windows}})
+    site.start_ui(act_as=lambda *_: nullcontext(site.client))
+    page = visit(site.address("view=mine"), timezone_id=viewers_zone)
+    press(server(page, "desk-1"), "Keep it on")
+    page.get_by_label("Thursday 26 November").check()
+    page.get_by_role("dialog").get_by_role("button", name="Keep it").click()
+    expect(server(page, "desk-1")).to_contain_text("Kept")
+    assert [each.until for each in reclaims_of_ana(site, "desk-1")] == [kept_until]
+
+
+def test_an_owner_books_under_anothers_reclaim_and_gives_their_own_an_end_without_a_lending(site, visit):
+    for name, user in (("desk-1", "ana"), ("desk-2", "ben")):
+        endless = new_reclaim(user, november(24, 21), reason="benchmark", at_once=True)
+        change = {"metadata": {"annotations": {endless.key: endless.encode()}}}
+        site.call(edit, site.client, SCHEDULED_MACHINES, f"default/{name}", change)
+    site.skip_to(november(24, 21, 10))
+    site.start_ui(act_as=lambda *_: nullcontext(site.client))
+    page = visit(site.address("view=mine"), timezone_id="Europe/Berlin", **PHONE)
+    dialog = page.get_by_role("dialog")
+
+    press(server(page, "desk-2"), "Keep it on")
+    dialog.get_by_label("Monday 30 November").check()
+    dialog.get_by_role("button", name="Keep it").click()
+    # A booking that has not begun is undone without a question.
+    press(server(page, "desk-2"), "Undo")
+    expect(server(page, "desk-2").get_by_role("button", name="Undo")).to_have_count(0)
+
+    press(server(page, "desk-1"), "Undo")
+    dialog.get_by_role("button", name="Cancel").click()
+    press(server(page, "desk-1"), "Change end")
+    for unusable in ("", "2026-11-23T10:00"):
+        dialog.get_by_label("Until when").fill(unusable)
+        expect(dialog.get_by_role("button", name="Change the end")).to_be_disabled()
+    dialog.get_by_label("Until when").fill("2026-11-26T21:30")
+    assert violations(page) == []
+    dialog.get_by_role("button", name="Change the end").click()
+    expect(server(page, "desk-1")).to_contain_text("YoursIt will be lent again at 21:30 on Thursday.")
+    [changed] = reclaims_of_ana(site, "desk-1")
+    assert (changed.until, changed.reason) == (november(26, 20, 30), "benchmark")
+
+
+def test_the_contact_is_shown_as_text_also_to_a_login_with_a_prefix(site, visit):
+    site.viewers = TokenViewers("oidc:ben", "oidc:ben")
+    site.start_ui(contact="<a href=x>help desk</a>, extension 12")
+    page = visit(site.address("view=mine"))
+    expect(page.locator("#owner")).to_contain_text("<a href=x>help desk</a>, extension 12")
+    expect(page.locator(".server")).to_contain_text(["written as ben"])
+
+
+@pytest.mark.parametrize(
+    ("answer", "signed_out"),
+    [
+        ({"status": 403}, True),
+        ({"status": 200}, True),
+        ({"status": 302, "headers": {"Location": "/login"}}, True),
+        ({"status": 502}, False),
+    ],
+)
+def test_the_page_of_any_proxy_is_not_printed_and_no_token_is_asked_for(bank, visit, answer, signed_out):
+    page = visit(f"http://127.0.0.1:{bank.port}/")
+    page.route("**/stream?*", lambda route: route.fulfill(content_type="text/html", body="<h1>Gateway</h1>", **answer))
+    page.reload()
+    expect(page.get_by_role("button", name="Sign in again") if signed_out else page.locator("p.notice")).to_be_visible()
+    expect(page.get_by_label("Token")).to_be_hidden()
+    assert "Gateway" not in page.content()

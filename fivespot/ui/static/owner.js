@@ -2,7 +2,8 @@
 
 import { $, h, patch, sentence } from "./dom.js";
 import { compare, reclaimsAhead } from "./model.js";
-import { days, holder, nextOpening, spanInWords, spansOf, standing } from "./standing.js";
+import { days, holder, isOwn, keepsFromCluster, nextOpening, spanInWords, spansOf, standing } from "./standing.js";
+import { reasonOf } from "./stream.js";
 import { DAY, duration } from "./time.js";
 
 const WEEKDAYS = ["Mon", "Tue", "Wed", "Thu", "Fri", "Sat", "Sun"];
@@ -11,18 +12,21 @@ const SIGN_IN = "the page cannot reach its server, or your sign-in has ended; re
 
 const dialog = $("choice");
 let shown = { servers: [] };
-/** Of the open dialog: its server, and a function that returns the reservations which its form stands for. */
+/** Of the open dialog: its server, a function that returns the reservations which its form stands for, and the one that it changes. */
 let choice = null;
 let fading = 0;
 
 /** @param viewer who is signed in, and whether the page has actions. */
-export function renderOwner(servers, viewer, view) {
-  shown = { servers, view };
+export function renderOwner(servers, viewer, view, { misses, contact }) {
+  shown = { servers, viewer, view };
   const cards = servers
     .map((server) => ({ server, state: standing(server, view) }))
     .sort((a, b) => a.state.urgency - b.state.urgency || compare(a.server.name, b.server.name))
     .map((each) => card(each, viewer, view));
-  patch($("servers"), cards.length ? cards : h("li.empty", `No server names ${viewer.user || "you"} as its owner.`));
+  cards.push(...misses.map((miss) => nearMissCard(miss, viewer)));
+  const none = `No server names ${viewer.user || "you"} as its owner. If one should, tell the people who run the cluster.`;
+  patch($("servers"), cards.length ? cards : h("li.empty", none));
+  patch($("owner-contact"), contact && `Questions? Contact: ${contact}`);
   patch(
     $("owner-note"),
     `Times are those of ${view.zone.name}.`,
@@ -32,20 +36,21 @@ export function renderOwner(servers, viewer, view) {
 
 export function clearOwner() {
   dialog.close();
-  for (const id of ["servers", "choice-title", "choice-fields", "choice-result", "owner-said"]) patch($(id));
+  for (const id of ["servers", "choice-title", "choice-fields", "choice-result", "owner-said", "owner-contact"]) patch($(id));
 }
 
 function card({ server, state: { tone, title, note } }, viewer, view) {
   const button = (action, label, more) => h("button", { "data-action": action, "data-id": server.id, ...more }, label);
   const reservation = (each) => {
-    const own = each.name && each.by === viewer.user;
+    const own = isOwn(each, viewer.user);
     const words = spanInWords(each, view);
     const author = !own && `By ${each.by || "somebody else"}`;
-    const undo = { "data-name": each.name, "aria-label": `Undo: ${server.name} ${words}` };
+    const change = (action, label) =>
+      button(action, label, { "data-name": each.name, "aria-label": `${label}: ${server.name} ${words}` });
     return h(
       "li",
       h("span.name", h("span", `Kept ${words}`), h("small", [author, each.reason].filter(Boolean).join(": "))),
-      own && viewer.actions && button("undo", "Undo", undo),
+      own && viewer.actions && [change("end", "Change end"), change("undo", "Undo")],
     );
   };
   const kept = reclaimsAhead(server, view.now);
@@ -65,6 +70,15 @@ function card({ server, state: { tone, title, note } }, viewer, view) {
       h("div.buttons", takeable && button("take", "Take it back now"), button("keep", "Keep it on…")),
   );
 }
+
+const nearMissCard = ({ server, spelling }, { user }) =>
+  h(
+    "li.card.server.off",
+    { "data-id": server.id },
+    h("h3", server.name, " ", h("small", server.namespace)),
+    h("p", `Its owner is written as ${spelling}, but you are signed in as ${user}. The two have to match exactly.`),
+    h("p", "If this is your server, ask the people who run the cluster to correct that."),
+  );
 
 const option = (type, name, value, checked, label) => h("label.option", h("input", { type, name, value, checked }), label);
 
@@ -86,8 +100,8 @@ function takeBack(server, { zone, now }) {
 }
 
 function keep(server, view) {
-  const { zone, now } = view;
-  const offered = days(server, view);
+  const { zone } = view;
+  const offered = days(server, view, shown.viewer.user);
   const cell = ({ start, lent, kept, remark }, index) => {
     const { weekday, day, month } = zone.parts(start);
     const box = { type: "checkbox", name: "day", value: start, checked: kept, disabled: kept };
@@ -115,14 +129,38 @@ function keep(server, view) {
     ],
     spans(form) {
       const chosen = offered.filter(({ start }) => form.getAll("day").includes(`${start}`));
-      return spansOf(server, chosen, form.has("night"), now);
+      return spansOf(server, chosen, form.has("night"), view);
     },
   };
 }
 
-function open(server, describe) {
-  const { title, confirm, fields, spans } = describe(server, shown.view);
-  choice = { server, spans: () => spans(new FormData($("choice-form"))) };
+function changeEnd(server, { zone, now }, { start, until }) {
+  const from = Math.max(start ?? now, now);
+  const reading = (at) => new Date((at + zone.offset(at)) * 1000).toISOString().slice(0, 16);
+  const input = { type: "datetime-local", name: "until", min: reading(from), value: reading(until ?? from + DAY) };
+  return {
+    title: `Change how long you keep ${server.name}`,
+    confirm: "Change the end",
+    fields: h("label", "Until when do you need it?", h("input", input)),
+    spans(form) {
+      const chosen = zone.instant(Date.parse(`${form.get("until")}Z`) / 1000 || 0);
+      return chosen > from ? [{ start, until: chosen }] : [];
+    },
+  };
+}
+
+const lendNow = (server) => ({
+  title: `Lend ${server.name} now?`,
+  confirm: "Lend it",
+  fields: h("p", "Without this reservation the cluster may take the server at once, so save your work first."),
+});
+
+const DIALOGS = { take: takeBack, keep, end: changeEnd, undo: lendNow };
+
+function open(server, action, reservation) {
+  const { title, confirm, fields, spans = () => [] } = DIALOGS[action](server, shown.view, reservation);
+  choice = { server, action, reservation, spans: () => spans(new FormData($("choice-form"))) };
+  $("choice-reason").parentNode.hidden = Boolean(reservation);
   $("choice-fields").replaceChildren(...[fields].flat());
   $("choice-reason").value = "";
   patch($("choice-title"), title);
@@ -141,7 +179,7 @@ function preview() {
     !server.back && spans().some(({ start }) => !(start > shown.view.now + server.drain)) && h("p", wait),
   );
   patch($("choice-refusal"));
-  $("choice-confirm").disabled = !spans().length;
+  $("choice-confirm").disabled = choice.action !== "undo" && !spans().length;
 }
 
 /** Ask for a change of a server's reservations. Returns why it was refused; "" if it was made. */
@@ -152,14 +190,13 @@ async function send({ namespace, name }, change) {
       method: "POST",
       headers: { "Content-Type": "application/json", ...(token && { Authorization: `Bearer ${token}` }) },
       body: JSON.stringify({ namespace, name, ...change }),
+      redirect: "manual",
       signal: AbortSignal.timeout(30_000),
       // Under the page's own policy, a browser may send the origin of a POST as "null".
       referrerPolicy: "same-origin",
     });
     if (response.status === 204) return "";
-    // Anything but plain text is a proxy's sign-in page.
-    const ours = response.headers.get("Content-Type")?.startsWith("text/plain");
-    return `${sentence((ours && (await response.text()).trim()) || SIGN_IN)}.`;
+    return `${sentence((response.status !== 401 && (await reasonOf(response))) || SIGN_IN)}.`;
   } catch {
     return `${sentence(SIGN_IN)}.`;
   }
@@ -172,22 +209,29 @@ function say(refusal, confirmation) {
   if (!refusal) fading = setTimeout(() => patch($("owner-said")), CONFIRMED_MS);
 }
 
-$("servers").addEventListener("click", async ({ target }) => {
+async function undo(server, { name }) {
+  dialog.close();
+  say(await send(server, { end: [name] }), `The reservation of ${server.name} is undone.`);
+}
+
+$("servers").addEventListener("click", ({ target }) => {
   const { action, id, name } = target.dataset;
   const server = shown.servers.find((each) => each.id === id);
   if (!action || !server) return;
-  if (action !== "undo") return open(server, action === "take" ? takeBack : keep);
-  const refusal = await send(server, { end: [name] });
-  say(refusal, `The reservation of ${server.name} is undone.`);
+  const reservation = name && server.reclaims.find((each) => each.name === name);
+  if (action === "undo" && !keepsFromCluster(server, reservation, shown.view.now)) undo(server, reservation);
+  else open(server, action, reservation);
 });
 $("choice-form").addEventListener("input", preview);
 $("choice-cancel").addEventListener("click", () => dialog.close());
 $("choice-form").addEventListener("submit", async (event) => {
   event.preventDefault();
-  const { server, spans } = choice;
+  const { server, action, reservation, spans } = choice;
+  if (action === "undo") return undo(server, reservation);
   const add = spans();
+  const change = reservation ? { until: { [reservation.name]: add[0].until } } : { add, reason: $("choice-reason").value };
   $("choice-confirm").disabled = true;
-  const refusal = await send(server, { add, reason: $("choice-reason").value });
+  const refusal = await send(server, change);
   $("choice-confirm").disabled = false;
   if (refusal && dialog.open) return patch($("choice-refusal"), h("p.callout.error", refusal));
   dialog.close();

@@ -1,15 +1,31 @@
 // What an owner is told of a server, and the times that their choices stand for. Pure.
 
-import { isForeseen, isFrozen, reclaimsAhead } from "./model.js";
+import { hasVerdict, isActive, isForeseen, isFrozen, reclaimsAhead } from "./model.js";
 import { hasProblem, problemOf } from "./problems.js";
 import { foresight } from "./segments.js";
-import { DAY, HOUR } from "./time.js";
+import { DAY, HOUR, zoneOf } from "./time.js";
 
 const DAYS_OFFERED = 28;
+/** From midnight, the time before which a lending has to begin to belong to the night, and the latest end of a night. */
+const MORNING = 7 * HOUR;
+const NOON = 12 * HOUR;
 const ASK = "Please tell the people who run the cluster.";
 
 export const owns = ({ user, groups }, { owners }) =>
   Boolean(owners?.users.includes(user) || owners?.groups.some((group) => groups.includes(group)));
+
+/** A login without its case, and without a prefix such as "oidc:" that the API server may add. */
+const plainLogin = (name) => name.toLowerCase().replace(/^(?!system:).*[:#]/, "");
+
+/** The servers that seem meant for a viewer but spell their login differently, as {server, spelling}. */
+export function nearMisses(viewer, servers) {
+  const login = plainLogin(viewer.user);
+  return servers
+    .map((server) => ({ server, spelling: server.owners.users.find((name) => plainLogin(name) === login) }))
+    .filter(({ server, spelling }) => login && spelling && !owns(viewer, server));
+}
+
+export const isOwn = ({ name, by }, user) => Boolean(name) && by === user;
 
 /** The rows of all names of a server, its own first. A reclaim under one name holds for all, so each gets them all. */
 function namesOf(server, now) {
@@ -126,8 +142,16 @@ export function nextOpening(server, now) {
   return coming.length ? Math.min(...coming.map(([opens]) => opens)) : undefined;
 }
 
+/** Whether the end of a reservation may give the server to the cluster at once. */
+export function keepsFromCluster(server, { start }, now) {
+  const mayBeOpen = ({ parent }) => isActive(parent) || !hasVerdict(parent);
+  return !(start > now) && enabledNames(server, now).some(mayBeOpen);
+}
+
 /** The days that can be chosen, from today on: {start, end, lent, kept, remark}. */
-export function days(server, { zone, now }) {
+export function days(server, { zone, now }, user) {
+  // Somebody else can end their reclaim at any time, so a day that only they keep is still worth booking.
+  const own = reclaimsAhead(server, now).filter((each) => isOwn(each, user));
   const edges = zone.ticks(now - 2 * DAY, now + (DAYS_OFFERED + 1) * DAY, DAY);
   const first = edges.findLastIndex((edge) => edge <= now);
   const { times, end: known } = coming(server, now);
@@ -135,29 +159,45 @@ export function days(server, { zone, now }) {
   return edges.slice(first, first + DAYS_OFFERED).map((start, index) => {
     const end = edges[first + index + 1];
     const from = Math.max(start, now);
-    const noon = start + 12 * HOUR;
+    const noon = start + NOON;
     return {
       start,
       end,
       lent: end > known || times.some((each) => each.start < end && each.close > from),
-      kept: reclaimsAhead(server, now).some((each) => (each.start ?? now) <= from && (each.until ?? end) >= end),
+      kept: own.some((each) => (each.start ?? now) <= from && (each.until ?? end) >= end),
       remark: marks.find((mark) => mark.start <= noon && noon < mark.end)?.label,
     };
   });
 }
 
+/** When the night after a day is over. The viewer may mean their own night or the server's, so both are kept. */
+function endOfNight(server, dayEnd, { zone, now }) {
+  const wallClock = dayEnd + zone.offset(dayEnd);
+  const ends = enabledNames(server, now).flatMap(({ parent }) => {
+    const midnights = [dayEnd, zoneOf(parent.outlook?.zone || zone.name).instant(wallClock)];
+    const { windows } = foresight(parent, now);
+    return midnights.flatMap((midnight) =>
+      windows
+        .filter(([opens, closes]) => opens < midnight + MORNING && closes > midnight)
+        .map(([, closes]) => Math.min(closes, midnight + NOON)),
+    );
+  });
+  // A night in which no lending is foreseen is kept all the same, because the schedule may change.
+  const end = Math.max(...ends);
+  return end > dayEnd ? end : zone.instant(wallClock + MORNING);
+}
+
 /** The reservations for some days, one for each run of them. With `night`, each lasts until that night's lending ends. */
-export function spansOf(server, chosen, night, now) {
+export function spansOf(server, chosen, night, view) {
   const runs = [];
   for (const { start, end } of chosen) {
     if (runs.at(-1)?.until === start) runs.at(-1).until = end;
     else runs.push({ start, until: end });
   }
-  const windows = openTimes(server, now);
-  return runs.map(({ start, until }) => {
-    const close = night && windows.find(([opens, closes]) => opens <= until && until < closes)?.[1];
-    return { ...(start > now && { start }), until: close ? Math.min(close, until + 12 * HOUR) : until };
-  });
+  return runs.map(({ start, until }) => ({
+    ...(start > view.now && { start }),
+    until: night ? endOfNight(server, until, view) : until,
+  }));
 }
 
 /** A reservation in words, such as "from the start of Thursday until 07:00 on Friday". */

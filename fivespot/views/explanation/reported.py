@@ -10,6 +10,7 @@ from typing import Any
 from fivespot.api import Reason, names
 from fivespot.lending.health import Code, Silent
 from fivespot.lending.kinds import Children
+from fivespot.lending.owner_words import return_problem
 from fivespot.lending.status import HostNote
 from fivespot.runtime import ApiError, ConfigError
 from fivespot.runtime.objects import rfc3339
@@ -26,6 +27,7 @@ class ReportedExplanation:
 
     :param causes: what is wrong with the hosts of a set.
     :param other_schedules: the hosts of a set that do not follow its template's schedule, by their own.
+    :param whose: by name, the owners and the address of each host whose return has a problem.
     """
 
     subject: LendingSummary
@@ -34,6 +36,7 @@ class ReportedExplanation:
     causes: tuple[SharedCause, ...]
     remedies: tuple[Remedy, ...]
     other_schedules: dict[str, list[str]]
+    whose: dict[str, str]
 
     @property
     def settled(self) -> Settled:
@@ -99,7 +102,8 @@ async def explain_reported(reader: ClusterReader, subject: LendingSummary, now: 
     for member in members:
         if member.schedule != subject.schedule:
             other_schedules.setdefault(member.schedule.label, []).append(member.name)
-    return ReportedExplanation(subject, now, state.word, tuple(causes), tuple(remedies), other_schedules)
+    whose = {member.name: member.whose for member in members if member.whose and return_problem(member.health)}
+    return ReportedExplanation(subject, now, state.word, tuple(causes), tuple(remedies), other_schedules, whose)
 
 
 async def _read_members(reader: ClusterReader, subject: LendingSummary, now: datetime) -> list[LendingSummary]:

@@ -173,3 +173,17 @@ def test_a_host_with_its_own_hours_is_in_order_while_those_of_the_set_are_closed
     assert tree == {"away": [("b", True)], "hours": [("lab", True)]}
     assert "ManualSchedule/away" in rig.run("timeline sms/lab").stderr
     assert len(rig.json("report sms/lab --by schedule")["rows"]) == 2
+
+
+def test_every_view_says_whose_server_is_late_and_where_it_is(fleet, rig):
+    stuck = {"address": "198.51.100.77", "delete": "Never"}
+    create(rig, [{"name": "a", "owners": {"groups": ["acoustics"]}, "infrastructure": stuck}, {"name": "b"}])
+    assert "acoustics" not in rig.run("tree").stdout
+    rig.of(SWITCHES, "hours").edit(enabled=False)
+    rig.wait(3600)
+    for command in ("why a", "why --all", "why sms/lab", "tree", f"doctor -n {rig.namespace} --check machines"):
+        said = rig.run(command).stdout
+        assert ("acoustics" in said, "198.51.100.77" in said) == (True, True), said
+        assert "kubectl" not in said.partition("To do")[0]
+    [repair] = [each["command"] for each in rig.json("why a")["remedies"] if each["code"] == "RepairChild"]
+    assert repair in rig.named("a").condition("Stalled")["message"]
