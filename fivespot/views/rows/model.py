@@ -72,6 +72,7 @@ class MachineRow(_Row, frozen=True, tag="machine"):
     :param address: of the server. The page gets nothing else of an embedded spec.
     :param server_keys: digests of the server's ``keys``.
     :param server_searches: those of its ``searches``. A row that has one of them as a key names the same server.
+    :param unconfirmed_searches: the same for servers whose hand-back is not confirmed; the spec may name another now.
     :param set: the ScheduledMachineSet that it is a member of.
     :param entered: the beginning of ``state``, for where ``past`` does not have it.
     :param held_until: the end of its hold, unless the stop or the Cluster's pause keeps it too.
@@ -121,6 +122,7 @@ class MachineRow(_Row, frozen=True, tag="machine"):
     address: str = ""
     server_keys: tuple[str, ...] = ()
     server_searches: tuple[str, ...] = ()
+    unconfirmed_searches: tuple[str, ...] = ()
     set: str = ""
     entered: int | None = None
     held_since: int | None = None
