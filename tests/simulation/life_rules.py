@@ -310,6 +310,8 @@ class Member:
         """No Machine is deleted without a cause, or before the grace that its cause has."""
         working = self.terms.windows - self.broken & self.attended
         deadline = Spans((close - self.lead - ROUNDING, working.first(close)) for _, close in self.terms.windows)
+        # A deletion can get ahead of a pause of the same instant, also of one that follows the pause of a move.
+        frozen = self.frozen.lasted(ROUNDING) - Spans((end, end + ROUNDING) for _, end in self.arriving)
         # B1.22: a changed reference that has never resolved asks for the removal.
         gentle = self.closed | self.disabled | self.when(lambda seen: seen.misspelt)
         # A schedule that fails keeps its last verdict (A8).
@@ -322,7 +324,7 @@ class Member:
             due = unwanted.lasted(self.terms.grace - ROUNDING) | deadline | self.deleting
             may = (gentle | deadline | self.deleting) - self.held | taken_back
             urgent = self.own["emergency"] | self.others_stop(lending, _URGENT) | self.bookings.due(lending, ROUNDING)
-            may = (may & due | urgent) - self.frozen.lasted(ROUNDING) | self.own["kill"]
+            may = (may & due | urgent) - frozen | self.own["kill"]
             if lending.deleted < inf and lending.deleted not in may.lately(ROUNDING):
                 yield f"was deleted at {lending.deleted:.1f} without a cause, or too soon"
 

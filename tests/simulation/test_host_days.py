@@ -13,13 +13,13 @@ from .life_host_day import HostDay
 
 MUTANTS = {
     "forgets a missing receipt": ("said_back", 4, (host, "_is_gone", lambda evidence, facts: False)),
-    "gives the host no time": ("free_on_time", 11, (host_time, "_stop_time", lambda *_: None)),
+    "gives the host no time": ("free_on_time", 12, (host_time, "_stop_time", lambda *_: None)),
     "stops too early": ("stopped_early", 4, (host_time, "STOP_AHEAD", timedelta(minutes=5))),
     "reads no receipt": ("receipt_shown", 4, (host, "receipt_of", lambda machine: None)),
 }
 DAYS = {
     4: "a clean-up misses a guarded server",
-    11: "guards act while nothing else may",
+    12: "guards act while nothing else may",
     53: "a guarded Machine is deleted right after a move",
 }
 
