@@ -118,13 +118,14 @@ def test_a_removed_host_stays_in_the_report_and_doctor_explains_one_that_outlive
 def test_the_commands_lead_to_a_booking_after_its_host_is_renamed_or_moved(fleet, rig):
     create(rig, [{"name": "old", "hostID": "1"}, {"name": "moved", "hostID": "2"}])
     rig.run("reclaim old moved --from 2033-01-01T00:00:00Z --for 1h")
-    rig.of(SETS, "lab").edit(hosts=[{"name": "new", "hostID": "1"}, {"name": "moved", "hostID": "3"}])
+    moved = {"name": "moved", "hostID": "3", "owners": {"groups": ["physics"]}}
+    rig.of(SETS, "lab").edit(hosts=[{"name": "new", "hostID": "1"}, moved])
     for enabled in (False, True):
         rig.of(SETS, "lab").edit(template={"spec": {"enabled": enabled}})
         rig.wait(200)
     assert [each["machine"] for each in rig.json("reclaim new --list")] == [f"{rig.namespace}/old"]
     assert "kubectl delete" not in rig.run("why sms/lab").output
-    assert rig.run(f"doctor -n {rig.namespace} --check machines").output.count("(MemberKept)") == 2
+    assert findings(rig) == {"MemberKept", "WaitingForBooking"}
     [remedy] = rig.json("why moved")["remedies"]
     [booking] = rig.json(remedy["command"].removeprefix("fivespot "))
     rig.run(f"reclaim moved --end={booking['name']}")
