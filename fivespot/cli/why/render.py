@@ -100,6 +100,7 @@ def _of_reported(e: ReportedExplanation, page: _Page) -> Iterator[str]:
         owners[_OWNERS:] = [f"and {len(owners) - _OWNERS} more"]
     yield from _list(page, "To tell", owners)
     yield from _wrapped(page, "Schedule", f"{e.subject.schedule.label}: {e.schedule_state}")
+    yield from _list(page, "Own hours", [f"{listed(hosts)}: {name}" for name, hosts in e.other_schedules.items()])
     elsewhere = "\n".join([e.headline, *(cause.message for cause in e.causes)])
     said = [
         f"{each.type}={each.status} ({each.reason})" + (f": {each.message}" if each.message not in elsewhere else "")

@@ -159,6 +159,22 @@ def test_why_prints_a_cause_once_and_counts_more_hosts_than_the_status_names(fle
     assert (text.count("prdo"), "and 17 more" in text) == (1, True)
 
 
+def test_a_host_with_its_own_hours_is_in_order_while_those_of_the_set_are_closed(fleet, rig):
+    rig.of(SWITCHES, "away").add({"enabled": True})
+    create(rig, [{"name": "a"}, {"name": "b", "schedule": template()["spec"]["schedule"] | {"name": "away"}}])
+    rig.active(False)
+    rig.wait(300)
+    assert (rig.run("why sms/lab").exit_code, findings(rig)) == (0, set())
+    assert rig.json("why sms/lab")["otherSchedules"] == {"ManualSchedule/away": ["b"]}
+    assert "ManualSchedule/away" in rig.run("why sms/lab").stdout
+    tree = {
+        root["name"]: [(each["name"], each["ok"]) for each in root["children"]] for root in rig.json("tree sms/lab")
+    }
+    assert tree == {"away": [("b", True)], "hours": [("lab", True)]}
+    assert "ManualSchedule/away" in rig.run("timeline sms/lab").stderr
+    assert len(rig.json("report sms/lab --by schedule")["rows"]) == 2
+
+
 def test_every_view_says_whose_server_is_late_and_where_it_is(fleet, rig):
     stuck = {"address": "198.51.100.77", "delete": "Never"}
     create(rig, [{"name": "a", "owners": {"groups": ["acoustics"]}, "infrastructure": stuck}, {"name": "b"}])
