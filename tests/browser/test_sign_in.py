@@ -78,7 +78,7 @@ def namespace(plane):
 
 @pytest.fixture(scope="module")
 def address(plane, namespace, credentials, issuer, tmp_path_factory):
-    flags = ("--ui", "--ui-port=0", "--ui-actions", f"--ui-cert-dir={credentials.folder}")
+    flags = ("--ui", "--ui-port=0", "--ui-actions", "--contact=extension 12", f"--ui-cert-dir={credentials.folder}")
     with ManagerProcess(plane, *flags) as manager:
         [port] = eventually(lambda: [line["ui_port"] for line in manager.logs() if "ui_port" in line], 60)
         folder = tmp_path_factory.mktemp("front-door")
@@ -131,6 +131,7 @@ def test_an_owner_whose_login_differs_in_case_is_shown_both_spellings(page):
     expect(server(page, "bench")).to_contain_text(OWNER)
     expect(server(page, "bench")).to_contain_text(IN_OTHER_CASE)
     expect(server(page, "bench").get_by_role("button")).to_have_count(0)
+    expect(page.locator("#owner")).to_contain_text("extension 12")
 
 
 @pytest.mark.parametrize(("login", "reason"), [(WITHOUT_ROLE, WITHOUT_ROLE), (NOT_ACCEPTED, "does not accept")])

@@ -35,6 +35,7 @@ def add_ui(manager: Manager, options: ManagerOptions, connection: Connection) ->
         capi_version=options.machine_settings.capi_version,
         metrics=context.metrics,
         act_as=act_as,
+        contact=options.contact,
     )
     page = WebUi(context.cache, client, context.offload, ReviewedViewers(client, context.clock), settings)
     manager.add_runnable("web ui", lambda: page.run(lambda port: _log.info("web UI listening", ui_port=port)))
