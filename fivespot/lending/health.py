@@ -27,6 +27,7 @@ from fivespot.runtime.objects import rfc3339
 from .bookings import first_booking
 from .controls import CAUSES, Want
 from .deadline import NO_DEADLINE, Deadline, DeadlineState, reported_deadline
+from .host_status import read_host
 from .status import HostCounts, StatedCondition, Status, value_at
 
 WORKLOAD_CONDITIONS: Final = (
@@ -320,6 +321,17 @@ def with_missed_booking(health: Health, status: Status, reclaims: Sequence[Recla
     if booking is None or not status.has_objects or health.late_back or health.vacated is not None:
         return health
     return health.with_problem(unreported_lateness(Deadline(gone_by=booking.start), now))
+
+
+def doubt_after_deletion(health: Health, status: Status) -> Problem | None:
+    """Return the hand-back that a deleted ScheduledMachine leaves unconfirmed, by its last status.
+
+    The object goes together with its Machine, so that status may have the evidence and not yet the condition.
+    """
+    evidence = read_host(status.raw)
+    if evidence is not None and evidence.doubt:
+        return Problem(Code.NOT_CONFIRMED, evidence.doubt, "jobs may still run on the server")
+    return health.problem(Code.NOT_CONFIRMED)
 
 
 def _awaited(status: Status, codes: set[Code], state: State) -> Awaited:

@@ -11,7 +11,7 @@ from typing import Final
 
 from msgspec.structs import replace
 
-from fivespot.lending.health import Health, Problem, State
+from fivespot.lending.health import Health, Problem, State, doubt_after_deletion
 from fivespot.lending.owner_words import return_problem
 
 from .ledger import ENDINGS, Booking, Case, Ledger, News
@@ -27,7 +27,7 @@ def updated(ledger: Ledger, fleet: Fleet, operators: Collection[str], now: datet
 
     :param operators: the names of the operators' destinations.
     """
-    watched = [case for case in ledger.cases if fleet.watches(case.namespace)]
+    watched = [case for case in _with_doubts_of_deleted(ledger, fleet, now) if fleet.watches(case.namespace)]
     current = [case for case in watched if fleet.is_current(case.namespace)]
     servers = [server for server in fleet.servers.values() if fleet.is_current(server.key.namespace)]
     cases = [
@@ -37,9 +37,21 @@ def updated(ledger: Ledger, fleet: Fleet, operators: Collection[str], now: datet
     ]
     cases = [_without_former_recipients(case, operators) for case in cases]
     return Ledger(
-        cases=tuple(sorted((case for case in cases if not _is_closed(case, now)), key=lambda case: case.id)),
+        cases=tuple(sorted((case for case in cases if not _is_closed(case, operators, now)), key=lambda case: case.id)),
         rested_at={recipient: instant for recipient, instant in ledger.rested_at.items() if instant > now},
     )
+
+
+def _with_doubts_of_deleted(ledger: Ledger, fleet: Fleet, now: datetime) -> list[Case]:
+    """Return the ledger's cases, and one for each object that has just gone with a hand-back that is not confirmed."""
+    cases = {case.id: case for case in ledger.cases}
+    for server in fleet.just_deleted.values():
+        doubt = doubt_after_deletion(server.reported_health, server.status)
+        # After a broken watch, the last version that was seen may be from long before the deletion.
+        if doubt is not None and server.deleting and not server.moved:
+            case_id = (server.key.namespace, server.key.name, "")
+            cases[case_id] = _with_problem(cases.get(case_id), server, server.reported_health, doubt, now)
+    return list(cases.values())
 
 
 def _with_news(case: Case, news: News | None, now: datetime) -> Case:
@@ -158,9 +170,11 @@ def _without_former_recipients(case: Case, operators: Collection[str]) -> Case:
     return replace(case, told=told)
 
 
-def _is_closed(case: Case, now: datetime) -> bool:
+def _is_closed(case: Case, operators: Collection[str], now: datetime) -> bool:
     given_up = now - case.since > _GIVE_UP_AFTER
     if case.booking is not None:
         expired = case.booking.until is not None and case.booking.until <= now
         return expired or (case.news is News.BOOKING_LOST and (bool(case.told) or given_up))
+    if case.ends_in_doubt:
+        return given_up or all(case.told.get(name) is News.DELETED for name in (*operators, *case.mailboxes))
     return case.news in ENDINGS and (not case.told or given_up)

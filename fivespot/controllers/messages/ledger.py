@@ -59,7 +59,7 @@ class Case(msgspec.Struct, frozen=True, omit_defaults=True):
     :param since: when ``news`` was first seen.
     :param problem: the last one that the server had, with its deadline ``due`` and the controller's words ``detail``.
     :param status_checksum: of the status under which that problem was last seen.
-    :param told: the problem of which each recipient has heard last. The ending removes the entry.
+    :param told: the problem of which each recipient has heard last. An ending that leaves no doubt removes the entry.
     """
 
     namespace: str
@@ -84,6 +84,11 @@ class Case(msgspec.Struct, frozen=True, omit_defaults=True):
     @property
     def id(self) -> tuple[str, str, str]:
         return self.namespace, self.name, self.booking.annotation if self.booking else ""
+
+    @property
+    def ends_in_doubt(self) -> bool:
+        """Whether the object went while its server was not back. No view shows that any more, so everybody is told."""
+        return self.news is News.DELETED and self.problem is not News.AT_RISK
 
 
 class Ledger(msgspec.Struct, frozen=True):

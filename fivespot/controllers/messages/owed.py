@@ -81,7 +81,7 @@ def after_delivery(ledger: Ledger, delivered: Owed, now: datetime) -> Ledger:
         # A problem that ended while its message was under way has been closed, and now needs its ending after all.
         case = cases.get(said.id) or replace(said, news=None, told={})
         told = {name: news for name, news in case.told.items() if name != recipient}
-        if said.news is not None and said.news not in ENDINGS:
+        if said.news is not None and (said.news not in ENDINGS or said.ends_in_doubt):
             told[recipient] = said.news
         cases[said.id] = replace(case, told=told)
     rested_at = max(ledger.rested_at.get(recipient, now), now) + _interval(recipient)
@@ -93,7 +93,7 @@ def _is_untold(case: Case, recipient: str, now: datetime) -> bool:
         return False
     settled = now - case.since >= _SETTLING
     if case.news in ENDINGS:
-        return settled and recipient in case.told
+        return settled and (recipient in case.told or case.ends_in_doubt)
     return settled or case.news is not News.BOOKING_LOST
 
 

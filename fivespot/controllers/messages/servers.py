@@ -76,6 +76,7 @@ class WatchedServer:
     reported_health: Health
     reclaims: tuple[Reclaim, ...]
     bookings: Mapping[str, tuple[Reclaim, str]]
+    deleting: bool
     moved: bool
 
     def health_at(self, now: datetime) -> Health:
@@ -128,6 +129,7 @@ def read_watched(obj: Object, settings: MessageSettings) -> WatchedServer:
             for reclaim in reclaims[-_MOST_BOOKINGS:]
             if (mailbox := settings.mailbox_of(reclaim.author or reclaim.by))
         },
+        deleting=obj.head.deleting,
         moved=_DELETE_FOR_MOVE in obj.head.annotations,
     )
 

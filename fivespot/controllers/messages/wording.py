@@ -33,7 +33,7 @@ _LABELS: Final = {
     News.BACK: "back",
 }
 _OWNERS_ENDINGS: Final = {
-    News.DELETED: "It was deleted from the schedule. Nothing has confirmed that the cluster's jobs have left it.",
+    News.DELETED: "Its entry was deleted or renamed. Nothing has confirmed that the cluster's jobs have left it.",
     News.LENT_AGAIN: "Lent. Its next lending has begun.",
     News.RISK_OVER: "Lent. It is no longer expected to be late.",
     News.BACK: "Yours. The cluster has given it back.",
@@ -111,7 +111,7 @@ class Wording:
         if said_once:
             heading += f": {self._detail(cases[0].detail)}"
         elif news is News.DELETED:
-            heading += ": the ScheduledMachine is gone, which does not show that the server is free"
+            heading += ": the ScheduledMachine is gone, which does not show that the server is free; check it for jobs"
         entries = []
         for case in cases[:_MOST_LISTED]:
             owners = f"owned by {_inert(case.owners)}" if case.owners else "no owner named"
@@ -133,7 +133,7 @@ class Wording:
         until = self._time(case.booking.until) if case.booking.until else "further notice"
         return (
             f"Your booking{start} until {until} is lost, because the server's entry in the cluster was deleted or "
-            "replaced. If the server is still on your page, please book it again."
+            "replaced. If the server is still on your page, perhaps under a new name, please book it again."
         )
 
     def _detail(self, message: str) -> str:
