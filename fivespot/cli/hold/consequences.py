@@ -18,6 +18,7 @@ from fivespot.controllers.scheduledmachine import Answers, read_stored_status
 from fivespot.forecast.situation import situation_of
 from fivespot.lending.bookings import list_reclaims
 from fivespot.lending.controls import CAUSES, Want
+from fivespot.lending.former_names import standing_reclaims
 from fivespot.lending.servers import server_of
 from fivespot.lending.status import Status
 from fivespot.runtime import Clock, FivespotError, Key, Object
@@ -83,6 +84,8 @@ class _Preview:
             # The end of a grace period is among those events already.
             if explanation.reason != Reason.GRACE_PERIOD_ACTIVE:
                 events.insert(0, (None, f"now: {_present_state(status)}"))
+            if (successor := judged.snapshot.stored.kept_for) and not standing_reclaims(obj.head.annotations, now):
+                events.append((None, f"its deletion no longer waits, and {successor} may lend the server"))
         elif not self.run.dry_run and (answer := await _reported(self.run, obj, self.clock, self.patience)):
             status = summarize_machine(answer).status
             situation = situation_of(answer.decode(truncate=True), now)

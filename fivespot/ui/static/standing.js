@@ -102,8 +102,10 @@ function told(code, { words }, due) {
 }
 
 /** What the server itself has said, as sentences that go before others; "" without a receipt. */
-function receipt({ vacated, state }, { zone, now }) {
-  if (!vacated) return "";
+function receipt(server, { zone, now }) {
+  // A former name keeps its last receipt, although the server may have been lent under the new one since.
+  const [{ vacated, state }] = namesOf(server, now).sort((one, other) => (other.vacated ?? 0) - (one.vacated ?? 0));
+  if (!server.vacated) return "";
   const cleanUp = state === "down" ? "" : "The cluster has yet to clean it up. ";
   return `The server confirmed that it was free ${zone.plainly(vacated, now, "at")}. ${cleanUp}`;
 }

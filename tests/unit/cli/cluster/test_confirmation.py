@@ -6,8 +6,9 @@ import asyncio
 import csv
 import io
 import itertools
+import re
 from contextlib import AsyncExitStack
-from datetime import timedelta
+from datetime import datetime, timedelta
 
 import pytest
 from structlog.testing import capture_logs
@@ -232,3 +233,20 @@ def test_unhook_lets_a_deletion_end_without_a_manager_and_leaves_the_hooks_of_ot
     machine.annotate({foreign_hook: None})
     lab.until(33)
     assert machine.find() is None
+
+
+def test_a_former_name_shows_the_latest_receipt_and_says_who_lends_the_server_without_its_booking(rig, lab):
+    lab.lend(guarded=True)
+    rig.of(SETS, "lab").edit(template={"spec": {"owners": {"users": ["user4"]}}})
+    lab.until(6)
+    assert rig.run(f"reclaim desk --from {lab.clock(120)} --for 1h").exit_code == 0
+    rig.of(SETS, "lab").edit(hosts=[{"name": "bench"}])
+    lab.desk.delete()
+    lab.until(23)
+    last_receipt = rig.named("bench").status["host"]["vacatedTime"]
+    assert lab.desk.status["host"]["vacatedTime"] < last_receipt
+    assert f"{datetime.fromisoformat(last_receipt):%H:%M}" in lab.standing()["note"]
+    [remedy] = re.findall("fivespot (reclaim [^;]+)", lab.desk.status["message"])
+    assert "bench" in rig.run(remedy).stdout
+    lab.until(24)
+    assert lab.desk.find() is None
