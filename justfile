@@ -129,6 +129,8 @@ build-controlplane:
     @-python -m controlplane.chromium
     @python -m release helm >/dev/null
     @-python -m release flux >/dev/null
+    @-python -m release oauth2-proxy >/dev/null
+    @-python -m controlplane.debian nginx >/dev/null
 
 # Start a real control plane and print its kubeconfig, until Ctrl-C (--help for options)
 controlplane *ARGS:
@@ -188,7 +190,7 @@ fmt:
 
 # Lock the dependencies again: hashes only, so that no package index is named
 lock *ARGS:
-    uv pip compile {{ compile }} pyproject.toml --extra tls --extra uvloop -o requirements/runtime.txt "$@"
+    uv pip compile {{ compile }} pyproject.toml --extra messages --extra tls --extra uvloop -o requirements/runtime.txt "$@"
     uv pip compile {{ compile }} pyproject.toml requirements/dev.in --all-extras -c requirements/runtime.txt -o requirements/dev.txt "$@"
     uv pip compile {{ compile }} pyproject.toml requirements/lowest.in --all-extras --resolution lowest-direct --upgrade -o requirements/lowest.txt
     uv pip compile {{ compile }} requirements/build.in -c requirements/dev.txt -o requirements/build.txt "$@"

@@ -27,6 +27,7 @@ from fivespot.runtime.objects import rfc3339
 from .bookings import first_booking
 from .controls import CAUSES, Want
 from .deadline import NO_DEADLINE, Deadline, DeadlineState, reported_deadline
+from .host_status import read_host
 from .status import HostCounts, StatedCondition, Status, value_at
 
 WORKLOAD_CONDITIONS: Final = (
@@ -37,7 +38,13 @@ WORKLOAD_CONDITIONS: Final = (
     ConditionType.NODE_RETURNED,
 )
 """The conditions that the controllers of workload clusters write. The first is the cause of the others."""
-REMARKS: Final = (Reason.MEMBER_EDITED, Reason.MEMBER_KEPT, Reason.WAITING_FOR_SERVER, Reason.SERVER_TAKEN_BACK)
+REMARKS: Final = (
+    Reason.MEMBER_EDITED,
+    Reason.MEMBER_KEPT,
+    Reason.WAITING_FOR_SERVER,
+    Reason.SERVER_TAKEN_BACK,
+    Reason.WAITING_FOR_RESTORE,
+)
 """The reasons in a set's ``status.trouble`` for a host that works as it is."""
 PATIENCE: Final = timedelta(seconds=60)
 """The time that a working controller may take to report a change."""
@@ -316,6 +323,17 @@ def with_missed_booking(health: Health, status: Status, reclaims: Sequence[Recla
     return health.with_problem(unreported_lateness(Deadline(gone_by=booking.start), now))
 
 
+def doubt_after_deletion(health: Health, status: Status) -> Problem | None:
+    """Return the hand-back that a deleted ScheduledMachine leaves unconfirmed, by its last status.
+
+    The object goes together with its Machine, so that status may have the evidence and not yet the condition.
+    """
+    evidence = read_host(status.raw)
+    if evidence is not None and evidence.doubt:
+        return Problem(Code.NOT_CONFIRMED, evidence.doubt, "jobs may still run on the server")
+    return health.problem(Code.NOT_CONFIRMED)
+
+
 def _awaited(status: Status, codes: set[Code], state: State) -> Awaited:
     if Code.HELD in codes:
         return Awaited()
@@ -324,7 +342,7 @@ def _awaited(status: Status, codes: set[Code], state: State) -> Awaited:
     # A set does not state the verdict. It wants hosts only for an active schedule, or one that was given to a member.
     if (
         (counts := status.counts)
-        and counts.wanted
+        and counts.wanted > counts.own_schedules
         and all(each.reason != Reason.MEMBER_EDITED for each in status.trouble)
     ):
         verdict = True
@@ -394,7 +412,9 @@ def _problems_of_set(status: Status, counts: HostCounts) -> Iterator[Problem]:
 def _failure(status: Status) -> Iterator[Problem]:
     stalled = status.condition(ConditionType.STALLED)
     if stalled.is_true:
-        yield _from(Code.FAILED, stalled)
+        # The condition may go on with commands after the cause. Views show those apart, where there is room.
+        cause_alone = status.message if stalled.message.startswith(f"{status.message}; ") else stalled.message
+        yield _from(Code.FAILED, stalled)._replace(message=cause_alone)
     elif status.phase == Phase.ERROR:
         # Reconciling is read, because the reason of Ready names the schedule's problem while it has one.
         cause = status.condition(ConditionType.RECONCILING) or status.condition(ConditionType.READY)

@@ -13,13 +13,13 @@ from .life_host_day import HostDay
 
 MUTANTS = {
     "forgets a missing receipt": ("said_back", 4, (host, "_is_gone", lambda evidence, facts: False)),
-    "gives the host no time": ("free_on_time", 11, (host_time, "_stop_time", lambda *_: None)),
+    "gives the host no time": ("free_on_time", 12, (host_time, "_stop_time", lambda *_: None)),
     "stops too early": ("stopped_early", 4, (host_time, "STOP_AHEAD", timedelta(minutes=5))),
     "reads no receipt": ("receipt_shown", 4, (host, "receipt_of", lambda machine: None)),
 }
 DAYS = {
     4: "a clean-up misses a guarded server",
-    11: "guards act while nothing else may",
+    12: "guards act while nothing else may",
     53: "a guarded Machine is deleted right after a move",
 }
 
@@ -27,7 +27,7 @@ DAYS = {
 @pytest.mark.contract("B18.1", "B18.3", "B18.5", "B18.8")
 @pytest.mark.parametrize("seed", first(1, DAYS))
 def test_the_guarantees_hold_on_the_servers_themselves(seed):
-    HostDay(seed).play()
+    HostDay(seed, deletions=False).play()
 
 
 @pytest.mark.parametrize("name", first(1, MUTANTS))
@@ -35,4 +35,4 @@ def test_the_rules_detect_a_mutant(name, monkeypatch):
     broken, seed, change = MUTANTS[name]
     monkeypatch.setattr(*change)
     with pytest.raises(AssertionError, match=f"host/{broken}: host-"):
-        HostDay(seed).play()
+        HostDay(seed, deletions=False).play()

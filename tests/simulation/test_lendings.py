@@ -280,7 +280,9 @@ async def test_a_stop_under_an_idle_name_takes_the_server_back_until_it_ends(man
     assert (await managed.machines(), await managed.reason("new", "Scheduled")) == ([], "ServerTakenBack")
     assert (await managed.status("new"))["takenBackBy"] == "old"
     await managed.annotate("new", names.ANNOTATION_PAUSED, None)
-    if stop != "reclaim":
+    if stop == "emergency":
+        await managed.annotate("old", ANNOTATION_EMERGENCY, None)
+    elif stop == "kill":
         await managed.delete("old")
     await managed.at("01:00:10")
     assert await managed.machines() == ["new"]
@@ -332,6 +334,26 @@ async def test_a_restored_machine_stays_and_goes_at_its_close(night, order):
         await night.at("02:30")
         assert (await night.status("a"))["machineRef"]["uid"] == made[MACHINES].head.uid
         await night.at("03:00")
+        assert [await night.get("a", kind) for kind in night.kinds[:3]] == [None] * 3
+
+
+@pytest.mark.contract("B16.5")
+@pytest.mark.parametrize("arrives", [True, False])
+async def test_an_unwanted_restored_machine_waits_a_while_for_its_infrastructure(night, arrives):
+    async with night.system.manager():
+        await night.lend("a")
+        await night.at("00:10")
+    saved = await night.back_up_and_lose("a")
+    saved[SCHEDULED_MACHINES]["metadata"]["annotations"] = {ANNOTATION_RECLAIM: '{"now":true}'}
+    infrastructure = saved.pop(night.system.family.machine)
+    async with night.system.manager():
+        for kind, body in saved.items():
+            await night.client.create(kind, body)
+        await asyncio.sleep(50)
+        assert await night.reason("a", "Reconciling") == "WaitingForRestore"
+        if arrives:
+            await night.client.create(night.system.family.machine, infrastructure)
+        await asyncio.sleep(30 if arrives else 100)
         assert [await night.get("a", kind) for kind in night.kinds[:3]] == [None] * 3
 
 

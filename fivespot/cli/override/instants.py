@@ -6,7 +6,7 @@ from datetime import UTC, datetime, timedelta
 from typing import TYPE_CHECKING, Final
 
 from fivespot.cli.days import read_day_and_time
-from fivespot.cli.zones import at_reading, local, stamp
+from fivespot.cli.zones import at_reading, local, read_iso_time, stamp
 from fivespot.runtime import ConfigError
 from fivespot.runtime.objects import rfc3339
 from fivespot.schedule import Zone
@@ -66,6 +66,13 @@ def read_from(text: str, now: datetime, zone: Zone | None) -> datetime:
     return start
 
 
+def passed_start(text: str, now: datetime, zone: Zone) -> datetime | None:
+    """Return the time of the last 24 hours that a start in words, such as "mon 18:00", could also have meant."""
+    words = read_day_and_time("--from", text, end=False)
+    earlier = None if words is None else words.first(zone, now, now - timedelta(days=1), after=True)
+    return earlier if earlier is not None and earlier <= now else None
+
+
 def _shown(zone: Zone | None, instant: datetime) -> str:
     return stamp(zone, instant) if zone else rfc3339(instant)
 
@@ -80,7 +87,7 @@ def _read(flag: str, text: str, now: datetime, zone: Zone | None, start: datetim
             raise ConfigError(f"{given} can mean today or next week: {remedy}")
         return found
     try:
-        instant = datetime.fromisoformat(written)
+        instant = read_iso_time(written)
         if instant.tzinfo is not None:
             return instant.astimezone(UTC)
         return at_reading(_required(zone, given), instant.replace(microsecond=0))

@@ -30,7 +30,7 @@ from fivespot.views.explanation.live import LiveInputs, Unread
 class Evaluated:
     """The controller's present decision and its inputs.
 
-    :param body: the ScheduledMachine as stored; it holds the embedded specs, so nothing of its spec may be shown.
+    :param body: the ScheduledMachine as stored; it holds the embedded specs, of which only the address may be shown.
     :param status: what the controller would report.
     :param provider: the schedule object, where it can be read.
     :param plurals: the resource of each kind that was looked up, for commands.
@@ -55,7 +55,8 @@ class Evaluated:
     @property
     def holder_key(self) -> Key | None:
         """The other name under which its server has a machine."""
-        name = text_at(self.status.raw, "serverInUseBy")
+        status = self.reported if self.plan.quiet else self.status
+        name = text_at(status.raw, "serverInUseBy")
         return Key(self.snapshot.head.namespace, name) if name else None
 
     @property

@@ -286,7 +286,8 @@ class Snapshot(msgspec.Struct, frozen=True, dict=True):
     @cached_property
     def host(self) -> Host:
         """Return what is known of the server itself."""
-        return self.host_with(self.machine)
+        # B16.4: the copy of a Machine that has gone back says nothing about the server.
+        return self.host_with(None if self.machine_is_copy and self.only_restored_remains else self.machine)
 
     def host_with(self, machine: MachineView | None) -> Host:
         """Return what is known of the server given a Machine, which this run may just have created."""
@@ -355,8 +356,24 @@ class Snapshot(msgspec.Struct, frozen=True, dict=True):
     def restored_machine(self) -> MachineView | None:
         """Return the Machine that has our name, if it is to be adopted; never in a deletion, which may orphan it."""
         found = self.world.machine
-        restored = found is not None and machine_is_restored(found, self.head.uid, self.spec.cluster)
-        return found if restored and not self.head.deleting else None
+        if found is None or found.head.controller is not None or self.head.deleting:
+            return None
+        restored = machine_is_restored(found, self.head.uid, self.spec.cluster, is_copy=self.stored.is_copy(found.head))
+        return found if restored else None
+
+    @property
+    def machine_is_copy(self) -> bool:
+        """B16.4: whether a restore has brought back a Machine that this object had removed."""
+        return self.machine is not None and self.stored.is_copy(self.machine.head)
+
+    @property
+    def only_restored_remains(self) -> bool:
+        """Whether the objects that exist have arrived since the last lending ended, and have led to no Node."""
+        history = self.stored.history
+        between_lendings = isinstance(history, dict) and "periods" in history and "current" not in history
+        if not between_lendings or self.disowned is not None:
+            return False
+        return self.machine is None or (not self.machine.node and self.machine_is_copy)
 
     @property
     def awaited(self) -> Child | None:

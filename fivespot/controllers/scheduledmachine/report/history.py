@@ -36,6 +36,9 @@ def with_history(snapshot: Snapshot, plan: Plan, times: Timeliness, status: dict
         return status
     exists = "machineRef" in status or "infrastructureRef" in status or "bootstrapRef" in status
     exists = exists or snapshot.disowned is not None
+    if exists and plan.want.down and not late_reason(status) and snapshot.only_restored_remains:
+        # B16.4: their removal is no hand-back.
+        exists = False
     host = snapshot.host
     ready_changed = machine.ready_since if machine is not None else None
     facts = Facts(

@@ -24,7 +24,8 @@ from fivespot.runtime.objects import ConditionStatus, replace, rfc3339
 from ..decide.down import in_words, reference_changed
 from ..decide.late import Timeliness, timeliness
 from ..decide.launchable import launchable, shown_check
-from ..decide.plan import Plan
+from ..decide.plan import Plan, with_repairs
+from ..decide.protection import kept_for
 from ..observe.snapshot import Child, Snapshot
 from .calendar_end import calendar_warning
 from .history import with_history
@@ -102,6 +103,10 @@ def _control_fields(snapshot: Snapshot, plan: Plan) -> dict[str, Any]:
         fields |= snapshot.booking.to_status()
     if plan.want is Want.TAKEN_BACK and snapshot.others.taken_back is not None:
         fields["takenBackBy"] = snapshot.others.taken_back.by or None
+    if snapshot.others.former_names:
+        fields["formerNames"] = list(snapshot.others.former_names)
+    if snapshot.head.deleting and (plan.nothing_left or snapshot.stored.kept_for):
+        fields["keptFor"] = kept_for(snapshot) or None
     if snapshot.others.in_use_by and plan.nothing_left:
         fields["serverInUseBy"] = snapshot.others.in_use_by
     if snapshot.world.cluster.deleting and plan.want is not Want.CLUSTER_DELETING:
@@ -132,6 +137,8 @@ def _machine_fields(snapshot: Snapshot, plan: Plan, unreadable: str) -> dict[str
     }
     if machine.head.creation_timestamp:
         fields["lastScheduledTime"] = machine.head.creation_timestamp
+    if snapshot.machine_is_copy:
+        fields["restoredMachineUID"] = machine.head.uid
     fields["providerID"] = machine.provider_id or None
     if machine.node:
         fields["nodeRef"] = {"apiVersion": "v1", "kind": "Node", "name": machine.node}
@@ -235,7 +242,7 @@ def _conditions(
     moving = not plan.settled and not plan.stalled
     optional = {
         ConditionType.RECONCILING: Condition("Reconciling", "True", plan.reason, plan.message) if moving else None,
-        ConditionType.STALLED: Condition("Stalled", "True", plan.reason, plan.message) if plan.stalled else None,
+        ConditionType.STALLED: _stalled(plan) if plan.stalled else None,
         ConditionType.UP_TO_DATE: _up_to_date(snapshot, plan.machine),
         ConditionType.PAUSED: _paused(snapshot, plan),
         ConditionType.LATE: late,
@@ -277,6 +284,10 @@ def _schedule_conditions(snapshot: Snapshot, plan: Plan) -> list[Condition]:
     if kept is not None and kept.status == scheduled.status and kept.reason == scheduled.reason:
         scheduled = kept
     return [scheduled] if resolved is None else [resolved, scheduled]
+
+
+def _stalled(plan: Plan) -> Condition:
+    return Condition("Stalled", "True", plan.reason, with_repairs(plan.message, plan.repairs))
 
 
 def _ready(snapshot: Snapshot, plan: Plan) -> Condition:

@@ -12,6 +12,7 @@ from fivespot.cli.cluster.session import Session
 from fivespot.contract.reclaim import read_ordinary_reclaim
 from fivespot.controllers.scheduledmachineset import SETS, build
 from fivespot.lending.kinds import LENDABLE
+from simulation.fleet import SWITCHES
 from simulation.lab import hosts, template
 
 
@@ -117,13 +118,14 @@ def test_a_removed_host_stays_in_the_report_and_doctor_explains_one_that_outlive
 def test_the_commands_lead_to_a_booking_after_its_host_is_renamed_or_moved(fleet, rig):
     create(rig, [{"name": "old", "hostID": "1"}, {"name": "moved", "hostID": "2"}])
     rig.run("reclaim old moved --from 2033-01-01T00:00:00Z --for 1h")
-    rig.of(SETS, "lab").edit(hosts=[{"name": "new", "hostID": "1"}, {"name": "moved", "hostID": "3"}])
+    moved = {"name": "moved", "hostID": "3", "owners": {"groups": ["physics"]}}
+    rig.of(SETS, "lab").edit(hosts=[{"name": "new", "hostID": "1"}, moved])
     for enabled in (False, True):
         rig.of(SETS, "lab").edit(template={"spec": {"enabled": enabled}})
         rig.wait(200)
     assert [each["machine"] for each in rig.json("reclaim new --list")] == [f"{rig.namespace}/old"]
     assert "kubectl delete" not in rig.run("why sms/lab").output
-    assert rig.run(f"doctor -n {rig.namespace} --check machines").output.count("(MemberKept)") == 2
+    assert findings(rig) == {"MemberKept", "WaitingForBooking"}
     [remedy] = rig.json("why moved")["remedies"]
     [booking] = rig.json(remedy["command"].removeprefix("fivespot "))
     rig.run(f"reclaim moved --end={booking['name']}")
@@ -156,3 +158,33 @@ def test_why_prints_a_cause_once_and_counts_more_hosts_than_the_status_names(fle
     assert len(answer["trouble"]) == 20
     text = rig.run("why sms/lab").stdout
     assert (text.count("prdo"), "and 17 more" in text) == (1, True)
+
+
+def test_a_host_with_its_own_hours_is_in_order_while_those_of_the_set_are_closed(fleet, rig):
+    rig.of(SWITCHES, "away").add({"enabled": True})
+    create(rig, [{"name": "a"}, {"name": "b", "schedule": template()["spec"]["schedule"] | {"name": "away"}}])
+    rig.active(False)
+    rig.wait(300)
+    assert (rig.run("why sms/lab").exit_code, findings(rig)) == (0, set())
+    assert rig.json("why sms/lab")["otherSchedules"] == {"ManualSchedule/away": ["b"]}
+    assert "ManualSchedule/away" in rig.run("why sms/lab").stdout
+    tree = {
+        root["name"]: [(each["name"], each["ok"]) for each in root["children"]] for root in rig.json("tree sms/lab")
+    }
+    assert tree == {"away": [("b", True)], "hours": [("lab", True)]}
+    assert "ManualSchedule/away" in rig.run("timeline sms/lab").stderr
+    assert len(rig.json("report sms/lab --by schedule")["rows"]) == 2
+
+
+def test_every_view_says_whose_server_is_late_and_where_it_is(fleet, rig):
+    stuck = {"address": "198.51.100.77", "delete": "Never"}
+    create(rig, [{"name": "a", "owners": {"groups": ["acoustics"]}, "infrastructure": stuck}, {"name": "b"}])
+    assert "acoustics" not in rig.run("tree").stdout
+    rig.of(SWITCHES, "hours").edit(enabled=False)
+    rig.wait(3600)
+    for command in ("why a", "why --all", "why sms/lab", "tree", f"doctor -n {rig.namespace} --check machines"):
+        said = rig.run(command).stdout
+        assert ("acoustics" in said, "198.51.100.77" in said) == (True, True), said
+        assert "kubectl" not in said.partition("To do")[0]
+    [repair] = [each["command"] for each in rig.json("why a")["remedies"] if each["code"] == "RepairChild"]
+    assert repair in rig.named("a").condition("Stalled")["message"]
