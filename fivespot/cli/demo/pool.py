@@ -43,6 +43,6 @@ def build_pools(context: ManagerContext) -> Controller:
             await context.client.patch_status(POOLS, pool, {"replicas": count, "readyReplicas": count})
             return DONE if count == wanted else Result(requeue_after=_SECONDS_PER_MACHINE)
 
-    controller = context.controller(_CONTROLLER, Counter())
+    controller = context.controller(_CONTROLLER, Counter(), slow_loops=False)
     controller.watches(pools, predicate=not_written_by(_CONTROLLER))
     return controller

@@ -74,7 +74,12 @@ def build(
     reconciler = _Reconciler(context, inputs, TargetAccess(context.client, groups), restrictions, ready_timeout)
     # B5.6: after the schedule providers of this process.
     controller = context.controller(
-        _CONTROLLER, reconciler, backoff=Backoff(base=0.1, cap=30.0), order=1, records=reconciler.records
+        _CONTROLLER,
+        reconciler,
+        backoff=Backoff(base=0.1, cap=30.0),
+        order=1,
+        records=reconciler.records,
+        slow_loops=False,
     )
     controller.watches(inputs.capacities, predicate=not_written_by(_CONTROLLER))
     controller.at_start(reconciler.begin_term)

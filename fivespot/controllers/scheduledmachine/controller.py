@@ -44,6 +44,7 @@ def build(
         order=1,
         start_within=timings.start_limit,
         records=reconciler.records,
+        slow_loops=False,
     )
     # A slow webhook in one namespace leaves half of the workers to the others (B5.4).
     controller.queue.per_turn = 16

@@ -371,7 +371,7 @@ def build(
     """
     restrictions = restrictions or Restrictions()
     reconciler = SetReconciler(context, restrictions, ready_timeout)
-    controller = context.controller(CONTROLLER, reconciler, workers=4, records=reconciler.records)
+    controller = context.controller(CONTROLLER, reconciler, workers=4, records=reconciler.records, slow_loops=False)
     owners = by_label(names.LABEL_SET)
 
     def gather(change: Change) -> Iterable[Key]:

@@ -128,7 +128,7 @@ class WorkloadAccess:
 
         taking_turns = _TakingTurns(name, reconciler, self._link_of.get, enqueue)
         controller: Controller = context.controller(
-            name, taking_turns, workers=_WORKERS, timeout=_RUN_SECONDS, records=records
+            name, taking_turns, workers=_WORKERS, timeout=_RUN_SECONDS, records=records, slow_loops=False
         )
         controller.watches(self.scheduled_machines, self._by_name, predicate=not_written_by(name))
         version = partial(machine_version, wanted=self.settings.capi_version)

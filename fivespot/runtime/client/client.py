@@ -36,16 +36,36 @@ _JSON: Final = "application/json"
 _SCALE: Final = {"apiVersion": "autoscaling/v1", "kind": "Scale"}
 
 
+class TrackedWrite(Protocol):
+    """Receives the outcome of one write."""
+
+    def end(self) -> None:
+        """The request has ended, with a response or without."""
+        ...
+
+    def changed(self, name: str, /) -> None:
+        """The write has changed the object of that name."""
+        ...
+
+
+class WriteTracker(Protocol):
+    """Hears of a write before it is sent, because the watch may report it before the response arrives."""
+
+    def begin_write(self, resource: Resource, key: Key, subresource: str, /) -> TrackedWrite | None: ...
+
+
 class RunWrites:
     """What the run of a controller has written.
 
     :ivar statuses: the objects whose status it has tried to write.
     :ivar updates: of its last conditional writes, the uid and the resourceVersions before and after; 0 before a create.
+    :ivar tracker: set by a controller that slows down its loops.
     """
 
     def __init__(self) -> None:
         self.statuses: dict[Key, Resource] = {}
         self.updates: deque[tuple[str, int, int]] = deque(maxlen=32)
+        self.tracker: WriteTracker | None = None
 
     def clear(self) -> None:
         self.statuses.clear()
@@ -221,7 +241,7 @@ class Client(Reader):
         if subresource:
             return Object((await self._sender.send(request, Repeat.UNSENT)).body, Head(*key, uid="", version=0))
         write = Write(current_writer.get(), demanded=0)
-        return await self._send_write(resource, None, request, Repeat.UNSENT, write, dry_run=dry_run)
+        return await self._send_write(resource, key, request, Repeat.UNSENT, write, dry_run=dry_run)
 
     async def submit(self, resource: Resource, key: Key, body: Body) -> None:
         """Create an object that this process never reads, such as an Event; raises as :meth:`create` does.
@@ -417,6 +437,8 @@ class Client(Reader):
             dry_run=dry_run,
         )
         remains: Object | None = None
+        run = None if dry_run else run_writes.get()
+        tracked = run.tracker.begin_write(resource, key, "") if run and run.tracker else None
         try:
             response = await self._sender.send(request, Repeat.ALWAYS)
         except NotFoundError:
@@ -426,6 +448,11 @@ class Client(Reader):
                 obj = decode_object(response.body, request.description, dry_run=dry_run)
                 if obj.head.deleting and not is_removed(obj):
                     remains = obj
+            if tracked is not None:
+                tracked.changed(key.name)
+        finally:
+            if tracked is not None:
+                tracked.end()
         if not dry_run:
             self._notify(resource, key, uid, remains, Write(current_writer.get(), version))
         return remains
@@ -455,7 +482,7 @@ class Client(Reader):
     async def _send_write(
         self,
         resource: Resource,
-        key: Key | None,
+        key: Key,
         request: Request,
         repeat: Repeat,
         write: Write,
@@ -464,14 +491,22 @@ class Client(Reader):
         dry_run: bool,
     ) -> Object:
         # A conditional write shows whether it changed anything; if so, its version is above all that were reached.
-        about = None if write.demanded else key
+        about = key if write.demanded is None else None
         known = max([0] + [observer.known_version(resource, about) for observer in self._observers])
-        response = await self._sender.send(request, repeat)
+        run = None if dry_run else run_writes.get()
+        tracked = run.tracker.begin_write(resource, key, subresource) if run and run.tracker else None
+        try:
+            response = await self._sender.send(request, repeat)
+        finally:
+            if tracked is not None:
+                tracked.end()
         obj = decode_object(response.body, request.description, dry_run=dry_run)
         if not dry_run and (subresource in {"", "status"} or is_kind(obj, resource)):
             before, after = write.demanded, obj.head.version
-            if before is not None and before != after and (run := run_writes.get()) is not None:
+            if before is not None and before != after and run is not None:
                 run.updates.append((obj.head.uid, before, after))
+            if tracked is not None and after != (known if before is None else before):
+                tracked.changed(obj.head.name)
             self._notify(resource, obj.key, obj.head.uid, None if is_removed(obj) else obj, write)
             if obj.head.version < known and obj.head.version != write.demanded:
                 for observer in self._observers:

@@ -13,6 +13,7 @@ from fivespot.runtime.client import Client
 from fivespot.runtime.clock import Clock, Offload, Random
 from fivespot.runtime.objects import Key
 from fivespot.runtime.reconcile import Controller, Records
+from fivespot.runtime.reconcile.chains import RecentWrites
 from fivespot.runtime.reconcile.reconciler import AnyReconciler
 from fivespot.runtime.telemetry import NULL_TRACER, EventRecorder, Metrics, Tracer
 from fivespot.runtime.workqueue import Backoff
@@ -68,6 +69,7 @@ class ManagerContext:
     plans: PlanBook = field(default_factory=PlanBook)
     tracer: Tracer = NULL_TRACER
     ungated: Client | None = None
+    _recent_writes: RecentWrites = field(default_factory=RecentWrites, init=False, repr=False, compare=False)
 
     @property
     def ungated_client(self) -> Client:
@@ -86,13 +88,17 @@ class ManagerContext:
         order: int = 0,
         start_within: float = math.inf,
         records: Records[Any] | None = None,
+        slow_loops: bool = True,
     ) -> Controller:
         """Make a controller with this context's clock, tracer and metrics, and without sources.
 
         The parameters are those of :class:`~fivespot.runtime.reconcile.Controller`. The manager runs the controller
         that a factory *returns*; calling this alone starts nothing.
+
+        :param slow_loops: delay the runs of a key that keep causing each other through their writes, and report that.
+            False is for a controller that paces its writes itself.
         """
-        return Controller(
+        controller = Controller(
             name,
             reconciler,
             clock=self.clock,
@@ -108,6 +114,9 @@ class ManagerContext:
             queue_metrics=self.metrics.queue(name),
             tracer=self.tracer,
         )
+        if slow_loops:
+            controller._slow_loops(self._recent_writes, self.events)
+        return controller
 
 
 ControllerFactory: TypeAlias = "Callable[[ManagerContext], Controller]"

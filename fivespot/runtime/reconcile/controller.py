@@ -11,11 +11,12 @@ from typing import TYPE_CHECKING, Any
 import structlog
 
 from fivespot._deprecated import renamed
+from fivespot.runtime.cache import Informer
 from fivespot.runtime.client.client import RunWrites
 from fivespot.runtime.clock import Clock, Random
 from fivespot.runtime.errors import FivespotError
 from fivespot.runtime.objects import Change, ChangeType, GroupKind, Key, KindState, Object, Resource
-from fivespot.runtime.telemetry import NULL_TRACER, Tracer
+from fivespot.runtime.telemetry import NULL_TRACER, EventRecorder, ObjectRef, Tracer
 from fivespot.runtime.workqueue import Backoff, QueueMetrics, WorkQueue
 
 from .echoes import Echoes
@@ -29,10 +30,10 @@ from .triggers import Mapper, Predicate, enqueue_self, owner_of
 from .workers import Workers
 
 if TYPE_CHECKING:
-    from fivespot.runtime.cache import Informer
-
     from .background import Background
+    from .chains import RecentWrites
     from .lifespan import Lifespan
+    from .loops import LoopBrake
 
 
 _log = structlog.get_logger(__name__)
@@ -138,6 +139,7 @@ class Controller:
         self._at_start: list[Callable[[], None]] = []
         self._workers: Workers | None = None
         self._echoes = Echoes(name)
+        self._brake: LoopBrake | None = None
         self._records = records
         # For each running key, the objects that were deleted during the run.
         self._deleted: dict[Key, list[str]] = {}
@@ -260,10 +262,18 @@ class Controller:
             else:
                 self._records.drop(change.key, change.head.uid)
         priority = INITIAL_PRIORITY if change.initial else 0
+        brake = self._brake
         try:
             if predicate is None or predicate(change):
                 for key in mapper(change):
-                    if not self._echoes.defer(key, kind, change, predicate):
+                    if brake is not None:
+                        brake.note(key, kind, change)
+                    renews = brake is not None and brake.is_renewal(key, change)
+                    if self._echoes.defer(key, kind, change, predicate, renews=renews):
+                        continue
+                    if brake is not None and (delay := brake.delay(key)):
+                        self.enqueue(key, after=delay)
+                    else:
                         self.queue.add(key, priority=self._priority_of(key) or priority)
         except Exception as error:
             self._found_bug(error)
@@ -350,6 +360,8 @@ class Controller:
         finally:
             self._workers = None
             self._echoes = Echoes(self.name)
+            if self._brake is not None:
+                self._brake.clear()
             self._deleted.clear()
             self._sources.detach()
             self.queue.shut_down()
@@ -360,16 +372,36 @@ class Controller:
         if self._per_object is not None:
             await self._per_object.end_for_deletion(key, self._own_informer, self._run_limit)
         writes.clear()
+        brake = self._brake
+        if brake is not None:
+            writes.tracker = brake.begin_run(key)
         self._echoes.begin_run(key)
         self._deleted[key] = []
         await self._runner.run(key)
         for uid in self._deleted.pop(key):
             assert self._records is not None
             self._records.drop(key, uid)
-        if self._echoes.end_run(key, writes, failed=self.queue.failures(key) > 0):
-            self.enqueue(key)
+        due = math.inf if brake is None else self.queue.due(key)
+        woken = self._echoes.end_run(key, writes, failed=self.queue.failures(key) > 0, scheduled=due < math.inf)
+        # A run that has asked to be repeated at once works in steps on purpose.
+        added = due == -math.inf
+        if woken:
+            self.enqueue(key, after=0.0 if brake is None or added else brake.delay(key))
+        if brake is not None:
+            brake.end_run(key, runs_again=woken or due < math.inf)
 
     # Internals
+
+    def _slow_loops(self, recent: RecentWrites, events: EventRecorder) -> None:
+        """For the manager's context, which has the writes of all its controllers."""
+        from .loops import LoopBrake  # noqa: PLC0415 - the included controllers pace their writes themselves
+
+        def warn(key: Key, message: str) -> None:
+            informer = self._own_informer
+            if isinstance(informer, Informer) and (obj := informer.get(key)) is not None:
+                events.event(ObjectRef.of(informer.resource, obj), type="Warning", reason="HotLoop", message=message)
+
+        self._brake = LoopBrake(self.name, recent, self._clock, warn)
 
     def _background(self) -> Background:
         from .background import Background  # noqa: PLC0415 - few controllers need it

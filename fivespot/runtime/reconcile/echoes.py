@@ -6,6 +6,7 @@ while its key runs is therefore judged when the run ends, by what the run wrote:
 - If it is exactly what a conditional write did, it is that write, and goes where its predicate drops such writes.
 - If the run tried to write the status of its object and failed, changes of nothing but that status wait for the retry.
   Otherwise the run would trigger itself at once, for ever.
+- If it is the run's own conditional write and only renews timestamps, it waits for a run that is scheduled anyway.
 """
 
 from __future__ import annotations
@@ -26,11 +27,13 @@ class _Deferred(NamedTuple):
 
     :param status_of: the kind, if nothing changed but the status of the key's own object.
     :param versions: before and after the change, if it needs no run in case it is the run's own write.
+    :param renewal: the same, if that holds only while a later run is scheduled.
     """
 
     uid: str
     status_of: GroupKind | None
     versions: tuple[int, int] | None
+    renewal: tuple[int, int] | None
 
 
 class Echoes:
@@ -44,18 +47,22 @@ class Echoes:
         self._deferred: dict[Key, set[_Deferred]] = {}
         self._failed: dict[Key, GroupKind] = {}
 
-    def defer(self, key: Key, kind: GroupKind, change: Change, predicate: Predicate | None) -> bool:
-        """Take a change that has passed its predicate; False if it needs a run for certain."""
+    def defer(self, key: Key, kind: GroupKind, change: Change, predicate: Predicate | None, *, renews: bool) -> bool:
+        """Take a change that has passed its predicate; False if it needs a run for certain.
+
+        :param renews: it does nothing but set timestamps to the time of the run.
+        """
         deferred = self._deferred.get(key)
         if deferred is None:
             return self._failed.get(key) == kind and _only_status(key, change)
         status_of, versions = kind if _only_status(key, change) else None, None
         if len(deferred) >= _MOST:
+            renews = False
             if status_of is None:
                 return False
         elif not change.own and change.type is not ChangeType.DELETED and self._writer in dropped_writers(predicate):
-            versions = (change.old.head.version if change.old is not None else 0, change.head.version)
-        deferred.add(_Deferred(change.head.uid, status_of, versions))
+            versions = _versions(change)
+        deferred.add(_Deferred(change.head.uid, status_of, versions, _versions(change) if renews else None))
         return True
 
     def begin_run(self, key: Key) -> None:
@@ -66,15 +73,26 @@ class Echoes:
         if deferred := self._deferred.get(key):
             self._deferred[key] = {each for each in deferred if each.uid == uid}
 
-    def end_run(self, key: Key, writes: RunWrites, *, failed: bool) -> bool:
-        """Return whether a change that was deferred needs another run."""
+    def end_run(self, key: Key, writes: RunWrites, *, failed: bool, scheduled: bool) -> bool:
+        """Return whether a change that was deferred needs another run.
+
+        :param scheduled: the key will run again without a change.
+        """
         deferred = self._deferred.pop(key)
         if failed and key in writes.statuses:
             kind = self._failed[key] = writes.statuses[key].group_kind
             deferred = {each for each in deferred if each.status_of != kind}
         else:
             self._failed.pop(key, None)
-        return any(each.versions is None or (each.uid, *each.versions) not in writes.updates for each in deferred)
+        for each in deferred:
+            versions = each.versions or (each.renewal if scheduled else None)
+            if versions is None or (each.uid, *versions) not in writes.updates:
+                return True
+        return False
+
+
+def _versions(change: Change) -> tuple[int, int]:
+    return (change.old.head.version if change.old is not None else 0, change.head.version)
 
 
 def _only_status(key: Key, change: Change) -> bool:

@@ -158,6 +158,13 @@ class QueueCore(Generic[K]):
             self._delayed = [item for item in self._delayed if item[2].delay_seq == item[1] and item[2].due == item[0]]
             heapq.heapify(self._delayed)
 
+    def due(self, key: K) -> float:
+        """Return the instant at which a key is wanted next: minus infinity if it is already, infinity if never."""
+        entry = self._entries.get(key)
+        if entry is not None and entry.wanted:
+            return -math.inf
+        return math.inf if entry is None or entry.due is None else entry.due
+
     def next_due(self) -> float | None:
         """Return the earliest instant at which a delay ends."""
         while self._delayed:

@@ -194,6 +194,10 @@ class WorkQueue(Generic[K]):
         """Return the number of consecutive failures that the back-off of the key counts."""
         return self._core.failures(key)
 
+    def due(self, key: K) -> float:
+        """Return the monotonic time at which a key is ready: minus infinity if it was added, infinity if never."""
+        return self._core.due(key)
+
     async def get(self) -> K:
         """Wait for the next key and take it. Does not suspend when a key is ready.
 

@@ -225,6 +225,7 @@ class EmbeddedCluster:
         :param name: user agent, field manager and reporter of events.
         :param setup: adds runnables that are not controllers.
         :param strict: a bug in a controller, such as a TypeError, fails the test; otherwise it is logged and retried.
+            So does a hot loop that is still being slowed down when the scope ends.
         :param roles: manifests of Roles and ClusterRoles for ``name``. Requests that none of them allows get 403.
         :param owner_rights: ``roles`` must also give what ``OwnerReferencesPermissionEnforcement`` asks for.
         """
@@ -247,6 +248,10 @@ class EmbeddedCluster:
             setup(manager)
         async with RunningManager(manager) as running:
             yield running
+            brakes = [each._brake for each in manager.controllers if each._brake is not None]
+            loops = [description for brake in brakes for description in brake.slowed.values()]
+        if manager.settings.strict and loops:
+            raise AssertionError("\n".join(loops))
 
     def needed_role(self, name: str = "manager") -> dict[str, Any]:
         """Build the ClusterRole that allows every request which the managers of that name have sent.

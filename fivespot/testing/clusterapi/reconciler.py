@@ -82,7 +82,9 @@ class SimulatedProvider(Generic[Script]):
         self.objects: Informer = context.cache.informer(resource)
         self.objects.add_index(_BY_CLUSTER, cluster_names)
         self._script = script
-        self.controller: Controller = context.controller(resource.kind.lower(), self, records=self.waits.records)
+        self.controller: Controller = context.controller(
+            resource.kind.lower(), self, records=self.waits.records, slow_loops=False
+        )
         self.controller.watches(self.objects, predicate=not_written_by(self.controller.name))
         kinds = context.cache.kinds
         self._machines: KindSource = self.controller.watches_kind(

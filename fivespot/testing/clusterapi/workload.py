@@ -135,7 +135,9 @@ class Kubelet:
         self._pods = context.cache.informer(PODS)
         self._pods.add_index(_BY_NODE, node_of)
         self._nodes = context.cache.informer(NODES, selector=Selector(Exists(SIMULATED_LABEL)), projection=METADATA)
-        self.controller: Controller = context.controller("simulatedkubelet", self, records=self._waits.records)
+        self.controller: Controller = context.controller(
+            "simulatedkubelet", self, records=self._waits.records, slow_loops=False
+        )
         self.controller.watches(self._pods)
         self.controller.watches(self._nodes, self._on_node)
 

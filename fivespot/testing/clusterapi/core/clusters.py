@@ -47,7 +47,7 @@ class ClusterCore:
         self._machines.add_index(_BY_CLUSTER, cluster_names)
         # Cluster API does not see a kubeconfig Secret without the label either.
         self._secrets = cache.informer(SECRETS, selector=Selector(Exists(CLUSTER_LABEL)), projection=METADATA)
-        self.controller: Controller = context.controller("simulatedcorecluster", self)
+        self.controller: Controller = context.controller("simulatedcorecluster", self, slow_loops=False)
         self.controller.watches(self._clusters)
         self.controller.watches(self._machines, _cluster_of)
         self.controller.watches(self._secrets, _cluster_of)

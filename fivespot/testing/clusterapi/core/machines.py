@@ -89,7 +89,9 @@ class MachineCore:
         self._nodes.add_index(_BY_PROVIDER_ID, _provider_ids)
         self._pods = cache.informer(PODS)
         self._pods.add_index(_BY_NODE, node_of)
-        self.controller: Controller = context.controller("simulatedcoremachine", self, records=self._waits.records)
+        self.controller: Controller = context.controller(
+            "simulatedcoremachine", self, records=self._waits.records, slow_loops=False
+        )
         self.controller.watches(self._machines)
         self.controller.watches(self._nodes, self._on_node)
         # Only synced before the start: Cluster API does not react to Pods either, it checks them at an interval.

@@ -1,0 +1,153 @@
+"""Slows down a key whose runs keep causing each other, and names the write that does it.
+
+A run after a controller's own write is normal, and some controllers take one step in each. So the first runs of a key
+in a chain (``chains.py``) are prompt, and later ones only wait: none is dropped. A change from outside begins a new
+chain, and so runs the key at once.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from datetime import datetime
+from typing import Final
+
+import msgspec
+import structlog
+
+from fivespot.runtime.backoff import backoff_ceiling
+from fivespot.runtime.clock import Clock
+from fivespot.runtime.objects import Change, ChangeType, GroupKind, Key
+from fivespot.runtime.telemetry import LogLimiter
+
+from .chains import ChainRun, ChainWrite, Laps, ObjectId, RecentWrites
+from .differences import differences, only_renews_timestamps
+
+_PROMPT_LAPS: Final = 20
+_PROGRESS_LAP: Final = 0.1
+"""The part of a lap that a run counts for if a further object has caused it, as when each run creates one child."""
+_FIRST_WAIT: Final = 0.5
+_GROWTH: Final = 1.2
+_LONGEST_WAIT: Final = 300.0
+_REPORT_AGAIN: Final = 600.0
+_FIELDS_SHOWN: Final = 3
+
+_log = structlog.get_logger(__name__)
+
+
+class _Wake(msgspec.Struct):
+    """The changes that call for the next run of a key, if all of them are attributed to writes.
+
+    :ivar write: the latest of these writes.
+    :ivar objects: the objects that have changed, with the type of the last change.
+    :ivar queued: the key was enqueued for them. Until then they may turn out to be echoes that need no run.
+    """
+
+    write: ChainWrite
+    kind: GroupKind
+    change: Change
+    objects: dict[ObjectId, ChangeType] = msgspec.field(default_factory=dict)
+    queued: bool = False
+
+
+class LoopBrake:
+    """The loops of one controller.
+
+    :param warn: records an event about the object of a key.
+    :ivar slowed: for each key that waits or runs in a loop, a sentence that names the write.
+    """
+
+    def __init__(self, controller: str, recent: RecentWrites, clock: Clock, warn: Callable[[Key, str], None]) -> None:
+        self.slowed: dict[Key, str] = {}
+        self._controller = controller
+        self._recent = recent
+        self._clock = clock
+        self._warn = warn
+        self._reports = LogLimiter(_REPORT_AGAIN)
+        # None stands for changes of which at least one came from outside.
+        self._wakes: dict[Key, _Wake | None] = {}
+        self._follow_up_since: dict[Key, datetime] = {}
+
+    def note(self, key: Key, kind: GroupKind, change: Change) -> None:
+        """Take a change that maps to a key."""
+        write = self._recent.cause_of(kind, change, self._clock)
+        if write is None:
+            self._wakes[key] = None
+            return
+        wake = self._wakes.setdefault(key, _Wake(write, kind, change))
+        if wake is None:
+            return
+        wake.objects[*kind, change.key] = change.type
+        # Most runs end with a write of their status, so any other write is the more likely cause of a loop.
+        if not write.status_only:
+            wake.kind = kind
+            wake.change = change
+        if (write.chain.number, write.number) > (wake.write.chain.number, wake.write.number):
+            wake.write = write
+
+    def is_renewal(self, key: Key, change: Change) -> bool:
+        """Whether a change only sets timestamps to the time of the key's run, which itself follows from a write."""
+        began = self._follow_up_since.get(key)
+        return began is not None and only_renews_timestamps(change, began, self._clock.now())
+
+    def delay(self, key: Key) -> float:
+        """Return the seconds for which the run for the noted changes has to wait. The caller enqueues the key."""
+        wake = self._wakes.get(key)
+        if wake is None:
+            return 0.0
+        wake.queued = True
+        laps = wake.write.chain.laps.get((self._controller, key))
+        if laps is None or laps.count < _PROMPT_LAPS:
+            return 0.0
+        self._report(key, wake)
+        slowed_laps = int(laps.count) - _PROMPT_LAPS + 1
+        return backoff_ceiling(slowed_laps, base=_FIRST_WAIT, cap=_LONGEST_WAIT, factor=_GROWTH)
+
+    def begin_run(self, key: Key) -> ChainRun:
+        """Count a run in the chain that has caused it, if any."""
+        wake = self._wakes.pop(key, None)
+        if wake is None or not wake.queued:
+            return ChainRun(self._recent, self._clock, self._controller)
+        chain = wake.write.chain
+        laps = chain.laps.setdefault((self._controller, key), Laps())
+        # Many reactions to a single write, such as the steps of a rollout, are no loop.
+        if wake.write.number > laps.writes_seen:
+            laps.count += _PROGRESS_LAP if laps.count < _PROMPT_LAPS and _is_progress(wake, laps) else 1
+        laps.writes_seen = chain.writes
+        laps.woken_by.update(wake.objects)
+        self._follow_up_since[key] = self._clock.now()
+        return ChainRun(self._recent, self._clock, self._controller, chain)
+
+    def end_run(self, key: Key, *, runs_again: bool) -> None:
+        """Forget the changes during a run that have not caused another one."""
+        self._follow_up_since.pop(key, None)
+        wake = self._wakes.get(key)
+        if wake is None or not wake.queued:
+            self.slowed.pop(key, None)
+        if not runs_again or (wake is not None and not wake.queued):
+            self._wakes.pop(key, None)
+
+    def clear(self) -> None:
+        """Forget all keys, at the end of a term as leader."""
+        self.slowed.clear()
+        self._wakes.clear()
+        self._follow_up_since.clear()
+
+    def _report(self, key: Key, wake: _Wake) -> None:
+        # Only the names of fields: the object may be a Secret.
+        fields = ", ".join(each.path for each in differences(wake.change)[:_FIELDS_SHOWN])
+        written = f"{wake.kind.kind} {wake.change.key} ({fields or wake.change.type.value.lower()})"
+        self.slowed[key] = (
+            f"controller {self._controller} does not come to rest for {key} and is slowed down: it is woken again and "
+            f"again after a write of {written} by controller {wake.write.controller}. Write the same values in each "
+            "run, and let one controller write each field. To work in steps, set requeue_after to 0"
+        )
+        if self._reports.allow(key, self._clock.monotonic()) is not None:
+            _log.warning("slowing down a hot loop", controller=self._controller, object=str(key), woken_by=written)
+            self._warn(key, self.slowed[key])
+
+
+def _is_progress(wake: _Wake, laps: Laps) -> bool:
+    """Whether the chain has reached a further object, without deleting one that it had written before."""
+    known = wake.objects.keys() & laps.woken_by
+    undone = any(wake.objects[each] is ChangeType.DELETED for each in known)
+    return len(known) < len(wake.objects) and not undone
