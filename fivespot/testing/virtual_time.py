@@ -6,7 +6,9 @@ import asyncio
 import gc
 import math
 import selectors
+import time
 from collections.abc import Callable, Coroutine, Iterator
+from concurrent.futures import Executor
 from contextlib import contextmanager
 from contextvars import Context
 from typing import Any, Final, TypeVar, TypeVarTuple, Unpack
@@ -27,18 +29,33 @@ _TICKS: Final = 2.0**20
 _POLL_EVERY: Final = 64
 """Turns between system calls while only the loop's own socket is registered, which delivers signals."""
 
+_THREAD_PATIENCE: Final = 10.0
+"""Real seconds for which time stands still for a call in a thread. One that takes longer may be waiting for a timer."""
+
 
 class StuckError(RuntimeError):
     """A deadlock: all tasks wait, and no timer is scheduled."""
 
 
 class _JumpingSelector(selectors.DefaultSelector):
-    """Polls for input without waiting; instead of waiting, time jumps to the end of the time-out."""
+    """Polls for input without waiting; instead of waiting, time jumps to the end of the time-out.
+
+    :ivar threads: the calls that run in threads, each with the real time until which time stands still for it.
+    """
 
     now = 0.0
     _turns = 0
 
+    def __init__(self) -> None:
+        super().__init__()
+        self.threads: dict[asyncio.Future[Any], float] = {}
+
     def select(self, timeout: float | None = None) -> list[tuple[selectors.SelectorKey, int]]:
+        if self.threads and timeout != 0:
+            # A thread that ends wakes the loop through the loop's own socket.
+            patience = max(self.threads.values()) - time.monotonic()
+            if timeout is None or patience > 0:
+                return super().select(None if timeout is None else patience)
         self._turns += 1
         poll = timeout is None or self._turns % _POLL_EVERY == 0 or len(self.get_map()) > 1
         ready: list[tuple[selectors.SelectorKey, int]] = super().select(0) if poll else []
@@ -53,8 +70,9 @@ class _JumpingSelector(selectors.DefaultSelector):
 class VirtualTimeLoop(asyncio.SelectorEventLoop):
     """An event loop whose time starts at 0 and jumps to the next timer when no task is ready.
 
-    For code that waits only on the loop's clock: sockets and threads take real time, which this loop does not wait for.
-    A run with seeded random numbers repeats exactly.
+    Time stands still during a call of ``asyncio.to_thread`` or ``run_in_executor``, for up to 10 real seconds. Sockets
+    and other threads take real time, which this loop does not wait for. Without threads, a run with seeded random
+    numbers repeats exactly.
 
     :raises StuckError: from ``run_until_complete``, where an ordinary loop would hang.
     """
@@ -74,6 +92,20 @@ class VirtualTimeLoop(asyncio.SelectorEventLoop):
         if math.isfinite(when):
             when = math.ceil(when * _TICKS) / _TICKS
         return super().call_at(when, callback, *args, context=context)
+
+    def run_in_executor(
+        self, executor: Executor | None, func: Callable[[Unpack[Ts]], T], *args: *Ts
+    ) -> asyncio.Future[T]:
+        return self._stand_still_for(super().run_in_executor(executor, func, *args))
+
+    async def shutdown_default_executor(self, timeout: float | None = None) -> None:
+        """Wait for the threads without a limit: from Python 3.13 on, the limit would run out in virtual time."""
+        await self._stand_still_for(self.create_task(super().shutdown_default_executor()))
+
+    def _stand_still_for(self, call: asyncio.Future[T]) -> asyncio.Future[T]:
+        self._jumping.threads[call] = time.monotonic() + _THREAD_PATIENCE
+        call.add_done_callback(self._jumping.threads.pop)
+        return call
 
 
 def run_virtual(main: Coroutine[Any, Any, T], *, loop_factory: Callable[[], VirtualTimeLoop] = VirtualTimeLoop) -> T:
