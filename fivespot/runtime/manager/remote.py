@@ -10,7 +10,7 @@ import structlog
 
 from fivespot.runtime.cache import Cache, ReflectorSettings
 from fivespot.runtime.client import Client, Connection, DryRunTransport, Transport
-from fivespot.runtime.errors import DeadlineError
+from fivespot.runtime.errors import ConnectError, DeadlineError
 from fivespot.runtime.telemetry.logs import traceback_text
 
 from .context import ManagerContext
@@ -48,7 +48,9 @@ class RemoteCluster:
 
     @property
     def error(self) -> Exception | None:
-        """Why one of its informers cannot read, or has waited 15 seconds for its first answer; otherwise None."""
+        """Why its cache is not current: it is closed, or an informer fails or has had no first answer in 15 seconds."""
+        if self._closed.is_set():
+            return ConnectError(f"cluster {self.name} is closed; open informers on the one that add_cluster returns")
         failing = (status.last_error for status in self.cache.informers() if status.error_since is not None)
         error = self._failure or next(failing, None)
         if error is None and (resource := self.cache._unanswered(_FIRST_ANSWER)) is not None:
