@@ -41,10 +41,12 @@ def rights(at: Key, rules: Sequence[Mapping[str, Any]]) -> Iterator[Json]:
     distinct = [dict(rule) for number, rule in enumerate(rules) if rule not in rules[:number]]
     subjects = [{"kind": "ServiceAccount", "name": at.name, "namespace": at.namespace}]
     yield _object("v1", "ServiceAccount", at)
-    for kind, granted in (("ClusterRole", distinct), ("Role", election)):
-        yield _object(f"{_RBAC}/v1", kind, at, rules=granted)
-        reference = {"apiGroup": _RBAC, "kind": kind, "name": at.name}
-        yield _object(f"{_RBAC}/v1", f"{kind}Binding", at, roleRef=reference, subjects=subjects)
+    # Under one name, an installation in a second namespace would take the binding away from the first.
+    cluster_wide = at.name if at.namespace == at.name else f"{at.name}.{at.namespace}"
+    for kind, name, granted in (("ClusterRole", cluster_wide, distinct), ("Role", at.name, election)):
+        yield _object(f"{_RBAC}/v1", kind, at, name, rules=granted)
+        reference = {"apiGroup": _RBAC, "kind": kind, "name": name}
+        yield _object(f"{_RBAC}/v1", f"{kind}Binding", at, name, roleRef=reference, subjects=subjects)
 
 
 def certificates(at: Key) -> Iterator[Json]:
