@@ -30,6 +30,7 @@
     ├── KindNotServedError           discovery knows no such kind
     ├── WatchEnded                   the end of a watch, with its reason
     ├── NotLeaderError               a write was not sent because the Lease is not provably held
+    ├── TemporaryError               raised by the function of a declared controller: not yet, run again later
     ├── TerminalError                raised by a reconciler: do not retry until something changes
     ├── QueueShutDownError           the work queue is closed
     ├── MemberEndedError             a task of the manager returned or was cancelled before it was stopped
@@ -72,6 +73,7 @@ __all__ = [
     "StaleReadError",
     "StatusCause",
     "StopError",
+    "TemporaryError",
     "TerminalError",
     "ThrottledError",
     "TransportError",
@@ -239,6 +241,20 @@ class KindNotServedError(FivespotError):
 
 class NotLeaderError(FivespotError):
     """A leader-only write was not sent, or its connection was closed, because the Lease is not provably held."""
+
+
+class TemporaryError(FivespotError):
+    """Raised by a function of ``controller_for`` that has to wait: nothing is pruned, and Ready shows the message.
+
+    :param delay: seconds until the next run, unless a change causes one earlier.
+    :raises ValueError: the delay is not above zero.
+    """
+
+    def __init__(self, message: str, delay: float = 60.0) -> None:
+        if not delay > 0:
+            raise ValueError("the delay of a TemporaryError must be a number of seconds above zero")
+        super().__init__(message)
+        self.delay = delay
 
 
 class TerminalError(FivespotError):

@@ -2,12 +2,16 @@
 
 from __future__ import annotations
 
+import base64
 from collections.abc import Mapping
 from typing import Any, Final
+
+import msgspec
 
 from fivespot.runtime.client import Client
 from fivespot.runtime.errors import ConflictError
 from fivespot.runtime.objects import Key, Object, Resource, Selector
+from fivespot.runtime.objects.models import encode_json, fields_of
 
 ATTEMPTS: Final = 5
 """How often a conditional write is sent in one run, while others keep changing the object."""
@@ -49,8 +53,8 @@ def is_controlled(child: Object, owner: Object) -> bool:
 
 async def apply_child(
     client: Client, resource: Resource, key: Key, body: Mapping[str, Any], owner: Object, present: Object | None
-) -> Object | None:
-    """Create a child, or apply to one that ``owner`` controls; None if another object has the name.
+) -> Object:
+    """Create a child, or apply to one that ``owner`` controls. Another object of that name is returned unchanged.
 
     :param present: the child as a cache has it, which may be out of date.
     :raises ConflictError: it kept changing, or is not at the resourceVersion that the body names.
@@ -68,4 +72,18 @@ async def apply_child(
             if (attempts := attempts + 1) == ATTEMPTS:
                 raise
         present = await read_current(client, resource, key)
-    return None
+    return present
+
+
+def without_string_data(secret: dict[str, Any]) -> dict[str, Any]:
+    """Move the ``stringData`` of a Secret into its ``data``.
+
+    The server does the same, but records no owner for these keys, so a later apply without one would not remove it.
+    """
+    # Through JSON, because a value may be a SecretStr.
+    texts = msgspec.json.decode(encode_json(secret.get("stringData")))
+    if not isinstance(texts, dict) or not all(isinstance(text, str) for text in texts.values()):
+        return secret  # there is none, or the server says what is wrong with it
+    encoded = {name: base64.b64encode(text.encode()).decode() for name, text in texts.items()}
+    others = {name: value for name, value in secret.items() if name != "stringData"}
+    return others | {"data": {**fields_of(secret.get("data") or {}), **encoded}}

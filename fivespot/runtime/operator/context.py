@@ -4,87 +4,22 @@ from __future__ import annotations
 
 import builtins
 import hashlib
-from collections.abc import Callable, Iterable, Mapping
-from dataclasses import dataclass, field
-from typing import Any, Final, Literal
+from collections.abc import Mapping
+from typing import Any, Literal
 
 from fivespot.runtime._explain import MisuseError
 from fivespot.runtime.cache import Informer
-from fivespot.runtime.errors import AlreadyExistsError
-from fivespot.runtime.manager import ManagerContext
-from fivespot.runtime.objects import EVERYTHING, Change, GroupKind, In, Key, Object, Resource, Selector, owner_reference
+from fivespot.runtime.errors import StaleReadError
+from fivespot.runtime.objects import EVERYTHING, In, Key, Object, Resource, owner_reference
 from fivespot.runtime.objects.models import Body, encode_json, fields_of, with_metadata
-from fivespot.runtime.reconcile import Records
-from fivespot.runtime.reconcile.dependency_index import Dependency, DependencyIndex
+from fivespot.runtime.reconcile.dependency_index import Dependency
+from fivespot.runtime.resources import SECRETS
 from fivespot.runtime.telemetry import ObjectRef
 
-from .children import apply_child, mark_for_pruning
-
-_BY_CONTROLLER: Final = "controller uid"
-_BY_LABEL: Final = "label"
-"""A list by label depends on ``Key(label's name, value)`` in this index."""
-_BY_NAMESPACE: Final = "namespace"
-"""Any other list depends on ``Key(namespace, "")`` in this one."""
-
-
-@dataclass(slots=True)
-class Memory:
-    """What is kept of one object between runs.
-
-    :param applied: for each child, the digest of the body that was last applied, and the version that it gave.
-    :param failing_since: when the first of the runs failed that have failed in a row, on the monotonic clock.
-    """
-
-    applied: dict[tuple[Resource, Key], tuple[bytes, int]] = field(default_factory=dict)
-    failing_since: float | None = None
-
-
-class Shared:
-    """What all runs of one controller have in common."""
-
-    def __init__(
-        self,
-        manager: ManagerContext,
-        resource: Resource,
-        owns: Iterable[Resource],
-        reads: Iterable[Resource],
-        selectors: Mapping[Resource, Selector] | None = None,
-        prune: Iterable[Resource] = (),
-        name: str = "",
-    ) -> None:
-        def informer_of(each: Resource) -> Informer:
-            return manager.cache.informer(each, selector=self.selectors.get(each, EVERYTHING))
-
-        self.manager = manager
-        self.resource = resource
-        self.selectors = selectors or {}
-        self.prune = tuple(prune)
-        self.name = name
-        self.state: Any = None
-        self.stopped: Callable[[], bool] = lambda: False
-        self.dependencies = DependencyIndex()
-        self.records = Records(Memory, dropped=lambda key, _: self.dependencies.forget(key))
-        self.owned = {each: informer_of(each) for each in owns}
-        self.readable = {each: informer_of(each) for each in reads if each not in self.owned} | self.owned
-        self.objects = manager.cache.informer(resource)
-        for informer in self.owned.values():
-            informer.add_index(_BY_CONTROLLER, _controller_uid)
-
-    def dependents(self, kind: GroupKind, change: Change) -> Iterable[Key]:
-        """Return the keys whose last run read the object that changed, or a list that it was or is in."""
-        if kind not in self.dependencies.kinds():
-            return ()
-        head = change.head
-        labels = {*head.labels.items(), *(change.old.head.labels.items() if change.old is not None else ())}
-        touched = [Dependency(kind, change.key)]
-        touched += [Dependency(kind, Key(namespace, ""), _BY_NAMESPACE) for namespace in (head.namespace, "")]
-        touched += [Dependency(kind, Key(*label), _BY_LABEL) for label in labels]
-        return sorted({key for dependency in touched for key in self.dependencies.dependents(dependency)})
-
-
-def _controller_uid(change: Change) -> Iterable[str]:
-    owner = change.head.controller
-    return () if owner is None else (owner.uid,)
+from .adoption import adoption_patch, is_orphan, name_taken
+from .children import apply_child, is_controlled, mark_for_pruning, read_current, without_string_data
+from .leftovers import leftover_fields
+from .shared import BY_CONTROLLER, BY_LABEL, BY_NAMESPACE, Shared
 
 
 class ReconcileContext:
@@ -95,7 +30,7 @@ class ReconcileContext:
     :ivar client: for everything else.
     :ivar now: the instant at which the run began, in UTC.
     :ivar state: the value of the controller's ``lifespan``; None without one.
-    :ivar requeue_after: set it to have the object run again after so many seconds.
+    :ivar requeue_after: set it to have the object run again after so many seconds, also if runs fail.
     """
 
     def __init__(self, shared: Shared, obj: Object) -> None:
@@ -114,9 +49,10 @@ class ReconcileContext:
         self._applied, self._memory.applied = self._memory.applied, {}
 
     def get(self, resource: Resource, key: Key) -> Object | None:
-        """Return an object of a kind in ``reads`` or ``owns``; None if it is not known."""
-        informer = self._informer(resource, self._shared.readable, "reads")
+        """Return an object of a kind in ``reads`` or ``owns``; None if it is not known. Such a child is not pruned."""
+        informer = self._informer(resource, self._shared.readable_by_name, "reads")
         key = key if resource.namespaced else Key("", key.name)
+        self._wanted.add((resource, key))
         self._shared.dependencies.add(self.key, Dependency(resource.group_kind, key))
         return informer.get(key)
 
@@ -127,13 +63,13 @@ class ReconcileContext:
         informer = self._informer(resource, self._shared.readable, "reads")
         namespace = namespace if resource.namespaced else ""
         wanted = (labels or {}).items()
-        key, index = (Key(*min(wanted)), _BY_LABEL) if wanted else (Key(namespace, ""), _BY_NAMESPACE)
+        key, index = (Key(*min(wanted)), BY_LABEL) if wanted else (Key(namespace, ""), BY_NAMESPACE)
         self._shared.dependencies.add(self.key, Dependency(resource.group_kind, key, index))
         return [obj for obj in informer.list(namespace) if wanted <= obj.head.labels.items()]
 
     def owned(self, resource: Resource) -> builtins.list[Object]:
         """Return the objects of a kind in ``owns`` that this object controls."""
-        found = self._informer(resource, self._shared.owned, "owns").by_index(_BY_CONTROLLER, self.object.head.uid)
+        found = self._informer(resource, self._shared.owned, "owns").by_index(BY_CONTROLLER, self.object.head.uid)
         # Anybody can write an owner reference, but Kubernetes honours none from another namespace.
         return [obj for obj in found if self.key.namespace in {"", obj.head.namespace}]
 
@@ -148,19 +84,20 @@ class ReconcileContext:
     async def apply(self, resource: Resource, body: Body) -> Object:
         """As :meth:`create`, by server-side apply, for a kind in ``owns``. Nothing is sent while nothing has changed.
 
-        :raises AlreadyExistsError: an object that this one does not control has the name. It is never changed, even if
-            it was created an instant ago.
+        :raises AlreadyExistsError: an object that this one does not control, and may not ``adopt``, has the name. It is
+            never changed, even if it was created an instant ago.
         """
         key, child = self._child(resource, body)
+        if resource == SECRETS:
+            child = without_string_data(child)
         present = self._informer(resource, self._shared.owned, "owns").get(key)
         self._wanted.add((resource, key))
         digest = hashlib.blake2b(encode_json(child), digest_size=16).digest()
-        if present is None or self._applied.get((resource, key)) != (digest, present.head.version):
-            present = await apply_child(self.client, resource, key, child, self.object, present)
-        if present is None:
-            self.get(resource, key)  # its removal is the reason to try again
-            why = f"it exists and does not belong to {self._shared.resource.kind} {self.key}; delete or rename one"
-            raise AlreadyExistsError(409, "AlreadyExists", why, request=f"apply {resource.qualified} {key}")
+        last_digest, last_version = self._applied.get((resource, key), (b"", 0))
+        if present is None or digest != last_digest or present.head.version != last_version:
+            present = await self._apply_or_adopt(resource, key, child, present)
+            if digest != last_digest:
+                await self._warn_of_leftovers(resource, child, present)
         self._memory.applied[resource, key] = (digest, present.head.version)
         return present
 
@@ -172,6 +109,39 @@ class ReconcileContext:
         """Record an event about this object."""
         about = ObjectRef.of(self._shared.resource, self.object)
         self._shared.manager.events.event(about, type=type, reason=reason, message=message)
+
+    async def _apply_or_adopt(
+        self, resource: Resource, key: Key, child: Mapping[str, Any], cached: Object | None
+    ) -> Object:
+        owner_resource = self._shared.resource
+        found = await apply_child(self.client, resource, key, child, self.object, cached)
+        if is_controlled(found, self.object):
+            return found
+        if resource in self._shared.adopt and is_orphan(found, owner_resource, self.object):
+            adopted = await self._adopt(resource, found)
+            found = await apply_child(self.client, resource, key, child, self.object, adopted)
+        if not is_controlled(found, self.object):
+            self.get(resource, key)  # its change is the reason to try again
+            raise name_taken(resource, found, owner_resource, self.object)
+        return found
+
+    async def _adopt(self, resource: Resource, orphan: Object) -> Object:
+        # The cache may not show yet that the owner was deleted with --cascade=orphan. If the run took the orphan back,
+        # the garbage collector would delete it.
+        owner = await read_current(self.client, self._shared.resource, self.key)
+        if owner is None or owner.head.uid != self.object.head.uid or owner.head.deleting:
+            raise StaleReadError(f"{self._shared.resource.kind} {self.key} is deleted, so it adopts nothing")
+        adopted = await self.client.patch(resource, orphan.key, adoption_patch(orphan, self._shared.resource, owner))
+        self.event("Adopted", f"adopted {resource.kind} {orphan.key}")
+        return adopted
+
+    async def _warn_of_leftovers(self, resource: Resource, body: Mapping[str, Any], child: Object) -> None:
+        if fields := await leftover_fields(self.client, resource, body, child, self.object):
+            message = (
+                f"{resource.kind} {child.key} keeps fields from its creation that the controller does not apply and "
+                f"cannot remove; apply those that are needed, and edit the others out: {', '.join(fields)}"
+            )
+            self._shared.warn(self.object, "FieldsLeft", message)
 
     def _informer(self, resource: Resource, declared: Mapping[Resource, Informer], parameter: str) -> Informer:
         informer = declared.get(resource)

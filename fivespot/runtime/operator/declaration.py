@@ -4,18 +4,19 @@ from __future__ import annotations
 
 import math
 from collections.abc import Awaitable, Callable, Mapping, Sequence
-from contextlib import AbstractAsyncContextManager
 from functools import partial
-from typing import Any, Final, TypeVar
+from typing import Final, TypeVar
 
 from fivespot.runtime.manager import ControllerFactory, ManagerContext
 from fivespot.runtime.objects import Key, Object, Resource, Selector
 from fivespot.runtime.objects.models import Body
 from fivespot.runtime.reconcile import DONE, Controller, Result, not_written_by
+from fivespot.runtime.reconcile.lifespan import AnyLifespan, with_client
 
-from .context import ReconcileContext, Shared
+from .context import ReconcileContext
 from .reports import status_model
 from .rights import with_rules
+from .shared import Shared
 from .steps import Declared
 
 T = TypeVar("T")
@@ -39,15 +40,16 @@ def controller_for(
     timeout: float = 120.0,
     selectors: Mapping[Resource, Selector] | None = None,
     prune: Sequence[Resource] = (),
-    lifespan: Callable[[], AbstractAsyncContextManager[Any]] | None = None,
+    adopt: Sequence[Resource] = (),
+    lifespan: AnyLifespan | None = None,
 ) -> ControllerFactory:
-    """Declare a controller; give the result to :meth:`Manager.add`::
+    """Declare a controller; give the result to an ``Operator``::
 
         async def reconcile(note: Note, context: ReconcileContext) -> NoteStatus:
             await context.apply(CONFIG_MAPS, {"data": {"text": note.spec.text}})
             return NoteStatus(length=len(note.spec.text))
 
-        manager.add(controller_for(NOTES, Note, reconcile, owns=[CONFIG_MAPS]))
+        Operator("notes", controllers=[controller_for(NOTES, Note, reconcile, owns=[CONFIG_MAPS])]).main()
 
     If the model's ``status`` is a :class:`~fivespot.runtime.models.Status`, the result replaces the fields of that, and
     ``observedGeneration`` and ``Ready`` are set: False with the message of an error, else True unless the result has a
@@ -57,7 +59,8 @@ def controller_for(
     :param model: anything that ``Object.read`` takes. An object that does not fit waits for its next change.
     :param reconcile: called for objects that exist and are not being deleted; None leaves the status as it is.
     :param owns: kinds whose changes run their controlling owner.
-    :param reads: further kinds that the context can read.
+    :param reads: further kinds that the context can read. A kind here or in ``owns`` that is not installed has no
+        objects until it is.
     :param finalizer: added before the first ``reconcile``.
     :param finalize: called instead of ``reconcile`` once the object is being deleted or fails ``when``. The finalizer
         is removed when it returns, unless it sets ``requeue_after``.
@@ -65,21 +68,26 @@ def controller_for(
     :param name: of the controller; by default the kind in lower case.
     :param timeout: seconds after which ``reconcile`` or ``finalize`` is cancelled and counts as failed.
     :param selectors: for kinds in ``owns`` and ``reads``, the objects to cache. Children get the labels that their
-        selector fixes.
-    :param prune: kinds in ``owns`` whose children are deleted when ``reconcile`` returns without having applied or
-        created them. Only those are deleted that this controller made while it pruned their kind.
+        selector fixes. For a kind that is in both, all objects are cached, and ``context.get`` finds any of them.
+    :param prune: kinds in ``owns`` whose children are deleted when ``reconcile`` returns without having applied them,
+        created them or read them by name. Only those are deleted that this controller made while it pruned their kind.
+        To end a run early, raise :class:`TemporaryError`.
+    :param adopt: kinds in ``owns`` for which ``context.apply`` takes over an object of the child's name that has no
+        controller, as after a restore. Whoever may create an owner can then have such an object changed and deleted.
     :param lifespan: returns an async context manager, which is entered before the first run of a term as leader and
-        left after the last. Its value is ``context.state``. If it fails, it is entered again after a back-off.
+        left after the last. Its value is ``context.state``. If it fails, it is entered again after a back-off. If
+        it has a required parameter, it is called with the :class:`Client`.
     :raises ValueError: only one of ``finalizer`` and ``finalize`` is given, a field of the status has no default, or
-        ``selectors`` or ``prune`` names a kind that is not declared.
+        ``selectors``, ``prune`` or ``adopt`` names a kind that is not declared.
     """
     selectors, where = dict(selectors or {}), f"controller of {resource.kind}"
     if bool(finalizer) != (finalize is not None):
         raise ValueError(f"{where}: give both the name of a finalizer and finalize, or neither")
     if not 0 < timeout < math.inf:
         raise ValueError(f"{where}: timeout must be a number of seconds above zero")
-    if type(prune) in {bool, Resource} or not set(prune) <= set(owns):
-        raise ValueError(f"{where}: prune takes a list of kinds that are in owns")
+    for parameter, kinds in (("prune", prune), ("adopt", adopt)):
+        if type(kinds) in {bool, Resource} or not set(kinds) <= set(owns):
+            raise ValueError(f"{where}: {parameter} takes a list of kinds that are in owns")
     if not all(each in {*owns, *reads} and isinstance(selector, Selector) for each, selector in selectors.items()):
         raise ValueError(
             f"{where}: selectors maps kinds in owns or reads to a Selector; `when` selects its own objects"
@@ -88,7 +96,17 @@ def controller_for(
     name = name or resource.kind.lower()
 
     def build(context: ManagerContext) -> Controller:
-        shared = Shared(context, resource, owns, reads, selectors, prune, name)
+        shared = Shared(
+            context,
+            resource,
+            name=name,
+            owns=owns,
+            reads=reads,
+            selectors=selectors,
+            prune=prune,
+            adopt=adopt,
+            handles=declared.handles,
+        )
         objects = shared.objects
 
         async def run(key: Key) -> Result:
@@ -96,16 +114,25 @@ def controller_for(
             return DONE if obj is None else await declared.run(shared, obj)
 
         controller = context.controller(name, run, workers=workers, timeout=timeout + _STEPS, records=shared.records)
-        shared.stopped = lambda: controller.queue.closed
+        shared.controller = controller
         if lifespan is not None:
-            controller._run_within(lifespan, partial(setattr, shared, "state"))
-        foreign = not_written_by(controller.name)
-        controller.watches(objects, predicate=foreign)
-        for informer in shared.owned.values():
-            controller.owns(informer, predicate=foreign)
-        for each, informer in shared.readable.items():
-            # Without the predicate, because one object may read what the run of another has written.
-            controller.watches(informer, partial(shared.dependents, each.group_kind))
+            controller._run_within(with_client(lifespan, context.client), partial(setattr, shared, "state"))
+        _add_sources(controller, shared)
         return controller
 
-    return with_rules(build, resource, owns=owns, reads=reads, finalizes=bool(finalizer), prunes=prune)
+    # OwnerReferencesPermissionEnforcement lets only those change an object's owners who may delete it.
+    return with_rules(build, resource, owns=owns, reads=reads, finalizes=bool(finalizer), deletes=[*prune, *adopt])
+
+
+def _add_sources(controller: Controller, shared: Shared) -> None:
+    foreign = not_written_by(controller.name)
+    controller.watches(shared.objects, predicate=foreign)
+    sources = [controller.owns(informer, predicate=foreign) for informer in shared.owned.values()]
+    for resource, for_lists in shared.readable.items():
+        for_names = shared.readable_by_name[resource]
+        dependents = partial(shared.dependents, resource.group_kind)
+        # Without the predicate, because one object may read what the run of another has written.
+        sources.append(controller.watches(for_lists, partial(dependents, by_name=for_names is for_lists, by_list=True)))
+        if for_names is not for_lists:
+            sources.append(controller.watches(for_names, partial(dependents, by_name=True, by_list=False)))
+    controller._sources.excuse_while_not_served(sources)

@@ -4,18 +4,19 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Mapping
 from datetime import datetime
-from typing import Any, Final, TypeVar, get_args
+from typing import TYPE_CHECKING, Any, Final, TypeVar, get_args
 
 import msgspec
-from pydantic import ValidationError
 
 from fivespot.runtime._explain import MisuseError, explain
 from fivespot.runtime.errors import ProtocolError
-from fivespot.runtime.models import Status
 from fivespot.runtime.objects import Condition, Object, set_conditions
 from fivespot.runtime.objects.conditions import StoredCondition
 from fivespot.runtime.objects.models import encode_json, fields_of
 from fivespot.runtime.objects.readings import assigned_in, is_untouched, reading_of
+
+if TYPE_CHECKING:
+    from fivespot.runtime.models import Status
 
 T = TypeVar("T")
 
@@ -38,6 +39,10 @@ def status_model(model: type) -> type[Status] | None:
     :raises ValueError: one of its fields has no default.
     """
     declared = getattr(getattr(model, "model_fields", {}).get("status"), "annotation", None)
+    if declared is None:
+        return None
+    from fivespot.runtime.models import Status  # noqa: PLC0415 - a program with other models does not load pydantic
+
     found = [each for each in get_args(declared) or (declared,) if isinstance(each, type) and issubclass(each, Status)]
     for status in found:
         for name, field in status.model_fields.items():
@@ -80,13 +85,16 @@ def as_status(result: object, model: type[Status]) -> Status | None:
 
     :raises MisuseError: it is something else, or does not fit.
     """
+    from fivespot.runtime.models import Status  # noqa: PLC0415 - as in status_model
+
     if result is None or isinstance(result, Status):
         return result
     if not isinstance(result, Mapping):
         raise MisuseError(f"reconcile returned a {type(result).__name__}; return a {model.__name__} or None")
+    encoded = encode_json(result)
     try:
-        status = model.model_validate_json(encode_json(result))
-    except ValidationError as error:
+        status = model.model_validate_json(encoded)
+    except ValueError as error:
         raise MisuseError(f"the result of reconcile is no {model.__name__}: {explain(error, ValueError)}") from None
     # Validation takes all of them for stored ones, which have a time.
     status.conditions = [
@@ -115,6 +123,16 @@ def _declared(status: Status) -> set[str]:
     return {field.serialization_alias or name for name, field in type(status).model_fields.items()}
 
 
+def stated_ready(status: Status | None) -> Condition | None:
+    """Return the Ready that the result of a run states, if any."""
+    return {each.type: each for each in _stated_conditions(status)}.get("Ready")
+
+
+def _stated_conditions(status: Status | None) -> list[Condition]:
+    # Conditions that were read are no statement of this run.
+    return [each for each in status.conditions if not isinstance(each, StoredCondition)] if status else []
+
+
 def next_status(
     old: Mapping[str, Any],
     status: Status | None,
@@ -127,12 +145,11 @@ def next_status(
 ) -> dict[str, Any]:
     """Make the status that follows ``old``: the fields that ``status`` declares are replaced, others are kept.
 
-    :param ready: unless ``status`` has its own; None removes the condition.
+    :param ready: in place of that of ``status``; None removes the condition.
     :param removed: types of conditions to remove, unless they are stated.
     :param kept: fields that stay as they are in ``old``.
     """
-    # Conditions that were read are no statement of this run.
-    stated = [each for each in status.conditions if not isinstance(each, StoredCondition)] if status else []
+    stated = [each for each in _stated_conditions(status) if each.type != "Ready"]
     stated = stated if ready is None else [ready, *stated]
     absent = sorted({*removed, "Ready"} - {each.type for each in stated})
     declared = set() if status is None else _declared(status)

@@ -22,7 +22,7 @@ def with_rules(
     owns: Sequence[Resource],
     reads: Sequence[Resource],
     finalizes: bool,
-    prunes: Sequence[Resource],
+    deletes: Sequence[Resource],
 ) -> ControllerFactory:
     """Note on a factory what its controller may ask for. ``functools.wraps`` passes the note on."""
     rules = [
@@ -30,7 +30,7 @@ def with_rules(
         _rule(resource, "patch", subresource="status"),
         # OwnerReferencesPermissionEnforcement asks for this before it accepts blockOwnerDeletion.
         *([_rule(resource, "update", subresource="finalizers")] if owns else []),
-        *(_rule(each, *_READ, "create", "patch", *(["delete"] if each in prunes else [])) for each in owns),
+        *(_rule(each, *_READ, "create", "patch", *(["delete"] if each in deletes else [])) for each in owns),
         *(_rule(each, *_READ) for each in reads if each not in owns),
         _rule(EVENTS, "create", "patch"),
     ]

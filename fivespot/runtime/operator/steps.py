@@ -7,28 +7,36 @@ import inspect
 from collections.abc import Awaitable, Callable
 from contextlib import suppress
 from dataclasses import dataclass
-from typing import Any, Final, Generic, TypeVar
+from typing import TYPE_CHECKING, Any, Final, Generic, TypeVar
+
+import structlog
 
 from fivespot.runtime._explain import explain
 from fivespot.runtime.client.client import run_writes
 from fivespot.runtime.errors import (
     AlreadyExistsError,
+    ApiError,
     ConflictError,
     FivespotError,
     NotFoundError,
     NotLeaderError,
     ProtocolError,
     StaleReadError,
+    TemporaryError,
     TerminalError,
 )
-from fivespot.runtime.models import Status
 from fivespot.runtime.objects import Condition, Object, find_condition, merge_diff
 from fivespot.runtime.objects.models import Body, fields_of
 from fivespot.runtime.reconcile import DONE, Result, ensure_finalizer, remove_finalizer
 
-from .children import ATTEMPTS, is_marked, read_current
-from .context import ReconcileContext, Shared
-from .reports import as_status, next_status, read_object, stored_status, untouched_fields
+from .children import ATTEMPTS, read_current
+from .context import ReconcileContext
+from .pruning import prune_children
+from .reports import as_status, next_status, read_object, stated_ready, stored_status, untouched_fields
+from .shared import Shared
+
+if TYPE_CHECKING:
+    from fivespot.runtime.models import Status
 
 T = TypeVar("T")
 
@@ -37,6 +45,10 @@ _FINALIZING: Final = Condition("Ready", "False", "Finalizing", "the controller i
 _STUCK: Final = "it is not finalized until it fits the model; correct it, or clean up and remove the finalizer by hand"
 _RACES_TOLERATED: Final = 15.0
 """Seconds for which runs may lose races before that is reported. The next run usually wins."""
+_SHORTEST_RETRY: Final = 1.0
+"""Seconds below which ``requeue_after`` does not shorten the back-off of a failing run."""
+
+_log = structlog.get_logger(__name__)
 
 
 class OverdueError(FivespotError, TimeoutError):
@@ -62,6 +74,10 @@ class Declared(Generic[T]):
         """Whether an object is to be reconciled rather than finalized."""
         return not obj.head.deleting and (self.when is None or self.when(obj))
 
+    def handles(self, obj: Object) -> bool:
+        """Whether an object is to be reconciled or finalized."""
+        return self.finalizer in obj.head.finalizers or self.wants(obj)
+
     async def run(self, shared: Shared, obj: Object) -> Result:
         """Reconcile or finalize an object."""
         wanted = self.wants(obj)
@@ -76,7 +92,7 @@ class _Run(Generic[T]):
         self._declared, self._shared = declared, shared
         self._client, self._resource = shared.manager.client, shared.resource
         self._context = ReconcileContext(shared, obj)
-        self._memory = shared.records.of(obj)
+        self._memory = self._context._memory
         self._reported: BaseException | None = None
         self._wrote_status = False
         self._interrupted: FivespotError | None = None
@@ -93,11 +109,18 @@ class _Run(Generic[T]):
             context.event("StatusIgnored", f"read as absent, because the model refuses it: {fields}", type="Warning")
         try:
             await (self._reconcile(typed) if wanted else self._finalize(typed))
+        except TemporaryError as waiting:
+            self._memory.failing_since = None
+            _log.info("waiting", reason=explain(waiting), retry_in=waiting.delay)
+            await self._report("Waiting" if wanted else "Finalizing", explain(waiting))
+            return Result(waiting.delay)
         except (Exception, asyncio.CancelledError) as error:
             if self._is_news(error):
                 await self._report("ReconcileFailed" if wanted else "FinalizeFailed", explain(error))
+            self._keep_interval(error)
             raise
         self._memory.failing_since = None
+        self._memory.interval = context.requeue_after
         return Result(context.requeue_after)
 
     async def _reconcile(self, typed: T) -> None:
@@ -118,7 +141,7 @@ class _Run(Generic[T]):
         result = result if declared.status is None else as_status(result, declared.status)
         try:
             self._require_whole_call()
-            await self._prune()
+            await prune_children(self._shared, context)
         except FivespotError as error:
             # The result may be the only record of what the run did.
             self._reported = error
@@ -151,7 +174,8 @@ class _Run(Generic[T]):
             if not declared.wants(current):
                 await remove_finalizer(self._client, self._resource, current, declared.finalizer)
 
-        await self._on_current(release, ATTEMPTS)
+        with suppress(NotFoundError):
+            await self._on_current(release, ATTEMPTS)
 
     async def _call(self, name: str, function: Callable[[T, ReconcileContext], Any], typed: T) -> Any:
         limit = asyncio.timeout(self._declared.timeout)
@@ -166,7 +190,7 @@ class _Run(Generic[T]):
             raise
         if limit.expired():
             self._interrupted = OverdueError(overdue)
-        elif self._shared.stopped():
+        elif self._shared.stopped:
             self._interrupted = FivespotError(f"the controller stopped during {name}")
         return result
 
@@ -175,27 +199,23 @@ class _Run(Generic[T]):
         if self._interrupted is not None:
             raise self._interrupted
 
-    async def _prune(self) -> None:
-        context = self._context
-        for resource in self._shared.prune:
-            for child in context.owned(resource):
-                if child.head.deleting or (resource, child.key) in context._wanted:
-                    continue
-                if not is_marked(child, self._shared.name):
-                    continue
-                current = self._shared.objects.get(context.key)
-                if current is None or current.head.generation != context.object.head.generation:
-                    return  # the new spec may want it, and has a run of its own
-                # At the version in which it was seen to be ours. The change behind a conflict causes another run.
-                with suppress(ConflictError):
-                    await self._client.delete(resource, child.key, uid=child.head.uid, version=child.head.version)
+    def _keep_interval(self, error: BaseException) -> None:
+        """Have a failed run repeated within its ``requeue_after``, however long the back-off has become."""
+        interval = self._context.requeue_after
+        if interval is None:
+            # The function may have failed before the line that sets it.
+            interval = self._memory.interval
+        if not isinstance(interval, (int, float)) or not interval > 0 or isinstance(error, TerminalError):
+            return
+        retry_after = error.retry_after if isinstance(error, ApiError) else None
+        self._shared.controller.enqueue(self._context.key, after=max(interval, _SHORTEST_RETRY, retry_after or 0.0))
 
     def _is_news(self, error: BaseException) -> bool:
         """Whether a failure belongs into Ready."""
         task, now = asyncio.current_task(), self._shared.manager.clock.monotonic()
         # cancelling() alone does not tell: before Python 3.13, a TaskGroup that fails leaves it raised.
         cancelled = isinstance(error, asyncio.CancelledError) and task is not None and task.cancelling()
-        if error is self._reported or isinstance(error, NotLeaderError) or cancelled or self._shared.stopped():
+        if error is self._reported or isinstance(error, NotLeaderError) or cancelled or self._shared.stopped:
             return False
         if self._memory.failing_since is None:
             self._memory.failing_since = now
@@ -223,25 +243,40 @@ class _Run(Generic[T]):
         if not reports and result is None:
             return
         read = context.object
-        if reports and overrule and result is not None:
-            result = result.model_copy(update={"conditions": [*result.conditions, ready]})
+        if reports:
+            self._memory.ready = ready if overrule else stated_ready(result) or ready
 
         async def write(current: Object) -> None:
-            old = stored_status(current)
-            kept = set() if current is read else self._changed_meanwhile(result, old, read)
+            kept = set() if current is read else self._changed_meanwhile(result, stored_status(current), read)
             if not reports:
                 await self._client.patch_status(self._resource, current, result)
                 return
+            old = stored_status(current)
+            common = self._shared.common_ready(current, self._memory.ready)
             generation = read.head.generation
             new = next_status(
-                old, result, ready, removed=context._removed, kept=kept, generation=generation, now=context.now
+                old, result, common, removed=context._removed, kept=kept, generation=generation, now=context.now
             )
             if change := merge_diff(old, new):
                 answer = await self._client.patch_status(self._resource, current.head, change)
                 if current.head.version == read.head.version:
                     context.object = answer
 
-        await self._on_current(write, attempts)
+        try:
+            await self._on_current(write, attempts)
+        except NotFoundError:
+            await self._warn_of_missing_subresource()
+
+    async def _warn_of_missing_subresource(self) -> None:
+        """Find out what a 404 for the status means: the server gives the same one for an object that is gone."""
+        read = self._context.object
+        current = await read_current(self._client, self._resource, read.key)
+        if current is not None and current.head.uid == read.head.uid:
+            message = (
+                f"the status is not stored, because {self._resource.qualified} has no status subresource; add "
+                f"`subresources: {{status: {{}}}}` to version {self._resource.version} of its CustomResourceDefinition"
+            )
+            self._shared.warn(read, "StatusNotWritten", message)
 
     def _changed_meanwhile(self, result: Any, status: dict[str, Any], read: Object) -> set[str]:
         """Name the fields of the status that were written since the run read it, and that the result leaves alone.
@@ -263,7 +298,7 @@ class _Run(Generic[T]):
         return changed & untouched_fields(result, before, restated=self._wrote_status)
 
     async def _on_current(self, write: Callable[[Object], Awaitable[None]], attempts: int) -> None:
-        """Make a conditional write on the newest state of the object, unless it is gone.
+        """Make a conditional write on the newest state of the object, unless it is known to be gone.
 
         The function or anybody else may have changed it during the run, and what the run did must not be forgotten.
         """
@@ -274,8 +309,7 @@ class _Run(Generic[T]):
             if current is None or current.head.uid != read.head.uid:
                 return
             try:
-                with suppress(NotFoundError):
-                    await write(current)
+                await write(current)
             except (ConflictError, StaleReadError):
                 if attempt == attempts:
                     raise

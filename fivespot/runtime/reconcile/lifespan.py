@@ -3,16 +3,22 @@
 from __future__ import annotations
 
 import asyncio
+import inspect
 from collections.abc import Awaitable, Callable
 from contextlib import AbstractAsyncContextManager, AsyncExitStack
-from typing import Any, Final
+from functools import partial
+from typing import Any, Final, TypeAlias, cast
 
 import structlog
 
 from fivespot.runtime._explain import explain
 from fivespot.runtime.backoff import Backoff
+from fivespot.runtime.client import Client
 from fivespot.runtime.clock import Clock, Random
 from fivespot.runtime.telemetry.logs import traceback_text
+
+_Opener: TypeAlias = Callable[[], AbstractAsyncContextManager[Any]]
+AnyLifespan: TypeAlias = _Opener | Callable[[Client], AbstractAsyncContextManager[Any]]
 
 _RETRIES: Final = Backoff(base=1.0, cap=60.0)
 
@@ -84,3 +90,14 @@ class Lifespan:
             except Exception as error:
                 # The controller's own error is not the hook's to handle.
                 ended.append(error)
+
+
+def with_client(lifespan: AnyLifespan, client: Client) -> _Opener:
+    """Bind the client to a lifespan that requires an argument. ``aiohttp.ClientSession`` has only optional ones."""
+    try:
+        inspect.signature(lifespan).bind()
+    except TypeError:
+        return partial(cast("Callable[[Client], AbstractAsyncContextManager[Any]]", lifespan), client)
+    except ValueError:
+        pass  # a built-in that has no signature
+    return cast("_Opener", lifespan)

@@ -5,17 +5,21 @@ from __future__ import annotations
 import asyncio
 import math
 from collections.abc import Callable, Collection, Iterable
+from contextlib import suppress
 from typing import Final
 
 import structlog
 
 from fivespot.runtime.clock import Clock
+from fivespot.runtime.errors import NotFoundError, NotServedError
 from fivespot.runtime.objects import GroupKind
 
 from .sources import Source, SourceInformer
 from .unwatched import wait_for_unwatched
 
 _REASONS_SHOWN: Final = 5
+_LOOK: Final = 1.0
+"""Seconds between two looks at optional sources, because an informer does not announce that its error has changed."""
 
 _log = structlog.get_logger(__name__)
 
@@ -34,6 +38,7 @@ class SourceSet:
         self._clock = clock
         self._sources: list[Source] = []
         self._unwatched: list[SourceInformer] = []
+        self._optional: list[Source] = []
         self._attached = False
 
     def add(self, source: Source) -> None:
@@ -51,6 +56,10 @@ class SourceSet:
         """Have the start wait for informers that are no source, unless a source of their resource does not gate."""
         optional = {each.status.resource for each in self._sources if not each.gate and each.status}
         self._unwatched += [each for each in informers if each.resource not in optional]
+
+    def excuse_while_not_served(self, sources: Iterable[Source]) -> None:
+        """Have start and readiness not wait for these sources while their kind is not installed."""
+        self._optional += sources
 
     def attach(self) -> None:
         self._attached = True
@@ -76,12 +85,18 @@ class SourceSet:
                     await wait_for_unwatched(self._controller, self._unwatched, self._clock)
                 while not self._all_delivered():
                     self.changed.clear()
-                    await self.changed.wait()
+                    with suppress(TimeoutError):
+                        async with asyncio.timeout(_LOOK if self._optional else None):
+                            await self.changed.wait()
         except TimeoutError:
             if not timeout.expired():
                 raise
             missing = self.not_ready_reason()
             _log.warning("starting before all sources are read", controller=self._controller, missing=missing)
+        if absent := {str(each.status.resource) for each in self._optional if each.status and _is_not_served(each)}:
+            _log.warning(
+                "starting without kinds that are not served", controller=self._controller, kinds=sorted(absent)
+            )
 
     @property
     def kind_missing(self) -> bool:
@@ -108,8 +123,16 @@ class SourceSet:
         return "; ".join(stale[:_REASONS_SHOWN])
 
     def _gating(self, excused: Collection[GroupKind] = ()) -> list[Source]:
-        gating = (each for each in self._sources if each.gate)
+        gating = (each for each in self._sources if each.gate and not (each in self._optional and _is_not_served(each)))
         return [each for each in gating if not (excused and each.status and each.status.resource.group_kind in excused)]
 
     def _all_delivered(self) -> bool:
         return all(source.delivered for source in self._gating())
+
+
+def _is_not_served(source: Source) -> bool:
+    status = source.status
+    if status is None or status.error_since is None or status.last_error is None:
+        return False
+    errors = (status.last_error, status.last_error.__cause__)
+    return any(isinstance(error, (NotFoundError, NotServedError)) for error in errors)

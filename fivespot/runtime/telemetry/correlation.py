@@ -119,6 +119,7 @@ class Fresh(msgspec.Struct, frozen=True):
     once: str = ""
     controller: str = ""
     """In place of the recorder's own name."""
+    limited: bool = True
 
 
 class EventRecord(msgspec.Struct, eq=False):
@@ -318,7 +319,7 @@ class Correlator:
     def _queue(self, event: Fresh, key: Hashable, name: str, at: float, now: datetime) -> Correlation:
         if len(self._heap) >= self.limits.pending:
             return Correlation.FULL
-        if not self._spend(event.regarding, at):
+        if event.limited and not self._spend(event.regarding, at):
             return Correlation.SPAM
         record = EventRecord(event, key, name, now, now, at)
         self._unwritten += 1

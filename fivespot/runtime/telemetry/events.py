@@ -115,6 +115,7 @@ class EventRecorder:
         action: str = "Reconcile",
         once: str = "",
         controller: str = "",
+        limited: bool = True,
     ) -> None:
         """Record an event about an object. Returns immediately and never raises because of the server.
 
@@ -123,11 +124,12 @@ class EventRecorder:
         :param once: a token; at most one event about this object with this token is written, even across restarts of
             the process, because the name of the Event is derived from it.
         :param controller: ``reportingController``, in place of the recorder's own.
+        :param limited: False exempts it from the limit of events about one object, as for the record of a deletion.
         """
         now, at = self._clock.now(), self._clock.monotonic()
         self._in_a_row = self._in_a_row + 1 if at < self._quiet_from else 1
         self._quiet_from = at + _QUIET
-        fresh = Fresh(regarding, type, reason, message, action, once, controller)
+        fresh = Fresh(regarding, type, reason, message, action, once, controller, limited)
         outcome = self._correlator.seen(fresh, at, now, self._unique)
         if self._client is None:
             self._log_only(fresh, outcome)

@@ -1,0 +1,47 @@
+"""The deletion of children that a run no longer wants."""
+
+from __future__ import annotations
+
+from contextlib import suppress
+
+import structlog
+
+from fivespot.runtime.errors import ConflictError
+from fivespot.runtime.objects import Object, Resource
+from fivespot.runtime.telemetry import ObjectRef
+
+from .children import is_marked
+from .context import ReconcileContext
+from .shared import Shared
+
+_log = structlog.get_logger(__name__)
+
+
+async def prune_children(shared: Shared, context: ReconcileContext) -> None:
+    """Delete the marked children that a finished run has not applied, created or read by name."""
+    for resource in shared.prune:
+        for child in context.owned(resource):
+            if child.head.deleting or (resource, child.key) in context._wanted:
+                continue
+            if not is_marked(child, shared.name):
+                continue
+            current = shared.objects.get(context.key)
+            if current is None or current.head.generation != context.object.head.generation:
+                return  # the new spec may want it, and has a run of its own
+            # First, because a deletion may take effect although its response is lost or the run is cancelled.
+            _record_deletion(shared, context.object, resource, child)
+            # At the version in which it was seen to be ours. The change behind a conflict causes another run.
+            with suppress(ConflictError):
+                await context.client.delete(resource, child.key, uid=child.head.uid, version=child.head.version)
+
+
+def _record_deletion(shared: Shared, owner: Object, resource: Resource, child: Object) -> None:
+    _log.info("pruning a child", kind=resource.kind, child=str(child.key), uid=child.head.uid)
+    shared.manager.events.event(
+        ObjectRef.of(shared.resource, owner),
+        type="Normal",
+        reason="Pruning",
+        message=f"deleting {resource.kind} {child.key}: the run did not apply it, create it or read it by name",
+        once=f"prune {child.head.uid} {child.head.version}",
+        limited=False,
+    )

@@ -1,0 +1,136 @@
+"""What the runs of one declared controller have in common: its informers, and what it remembers of each object."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterable, Mapping, Sequence
+from dataclasses import dataclass, field
+from typing import Any, Final
+from weakref import WeakKeyDictionary, WeakSet
+
+import structlog
+
+from fivespot.runtime.cache import Cache, Informer
+from fivespot.runtime.manager import ManagerContext
+from fivespot.runtime.objects import EVERYTHING, Change, Condition, GroupKind, Key, Object, Resource, Selector
+from fivespot.runtime.reconcile import Controller, Records
+from fivespot.runtime.reconcile.dependency_index import Dependency, DependencyIndex
+from fivespot.runtime.telemetry import LogLimiter, ObjectRef
+
+BY_CONTROLLER: Final = "controller uid"
+BY_LABEL: Final = "label"
+"""A list by label depends on ``Key(label's name, value)`` in this index."""
+BY_NAMESPACE: Final = "namespace"
+"""Any other list depends on ``Key(namespace, "")`` in this one."""
+_WARN_AGAIN: Final = 600.0
+_WORST_FIRST: Final = {"False": 0, "Unknown": 1}
+
+_controllers: Final[WeakKeyDictionary[Cache, dict[GroupKind, WeakSet[Shared]]]] = WeakKeyDictionary()
+"""The declared controllers of each manager, for which its cache stands, by their kind."""
+
+_log = structlog.get_logger(__name__)
+
+
+@dataclass(slots=True)
+class Memory:
+    """What is kept of one object between runs.
+
+    :param applied: for each child, the digest of the body that was last applied, and the version that it gave.
+    :param failing_since: when the first of the runs failed that have failed in a row, on the monotonic clock.
+    :param interval: the ``requeue_after`` of the last run that succeeded.
+    :param ready: what this controller last had to say in the condition Ready.
+    """
+
+    applied: dict[tuple[Resource, Key], tuple[bytes, int]] = field(default_factory=dict)
+    failing_since: float | None = None
+    interval: float | None = None
+    ready: Condition | None = None
+
+
+class Shared:
+    """The state of one declared controller; most parameters are those of ``controller_for``.
+
+    :param handles: whether the controller reconciles or finalizes an object.
+    :ivar readable: the informers for lists, which have only what the selectors match.
+    :ivar readable_by_name: the informers for ``get``.
+    """
+
+    controller: Controller
+
+    def __init__(
+        self,
+        manager: ManagerContext,
+        resource: Resource,
+        *,
+        name: str,
+        owns: Sequence[Resource],
+        reads: Sequence[Resource],
+        selectors: Mapping[Resource, Selector],
+        prune: Sequence[Resource],
+        adopt: Sequence[Resource],
+        handles: Callable[[Object], bool],
+    ) -> None:
+        def informer_of(each: Resource) -> Informer:
+            return manager.cache.informer(each, selector=selectors.get(each, EVERYTHING))
+
+        self.manager = manager
+        self.resource = resource
+        self.name = name
+        self.selectors = selectors
+        self.prune = tuple(prune)
+        self.adopt = tuple(adopt)
+        self.handles = handles
+        self.state: Any = None
+        self.dependencies = DependencyIndex()
+        self.records = Records(Memory, dropped=lambda key, _: self.dependencies.forget(key))
+        self.owned = {each: informer_of(each) for each in owns}
+        self.readable = {each: informer_of(each) for each in reads if each not in self.owned} | self.owned
+        # The selector of an owned kind describes the children. A user's object of that kind lacks their labels.
+        unselected = {each: manager.cache.informer(each) for each in selectors if each in owns and each in reads}
+        self.readable_by_name = self.readable | unselected
+        self.objects = manager.cache.informer(resource)
+        for informer in self.owned.values():
+            informer.add_index(BY_CONTROLLER, _controller_uid)
+        self._warnings = LogLimiter(_WARN_AGAIN)
+        self._of_same_kind = _controllers.setdefault(manager.cache, {}).setdefault(resource.group_kind, WeakSet())
+        self._of_same_kind.add(self)
+
+    @property
+    def stopped(self) -> bool:
+        return self.controller.queue.closed
+
+    def dependents(self, kind: GroupKind, change: Change, *, by_name: bool, by_list: bool) -> Iterable[Key]:
+        """Return the keys whose last run read the object that changed, or a list that it was or is in."""
+        if kind not in self.dependencies.kinds():
+            return ()
+        touched = [Dependency(kind, change.key)] if by_name else []
+        if by_list:
+            head = change.head
+            labels = {*head.labels.items(), *(change.old.head.labels.items() if change.old is not None else ())}
+            touched += [Dependency(kind, Key(namespace, ""), BY_NAMESPACE) for namespace in (head.namespace, "")]
+            touched += [Dependency(kind, Key(*label), BY_LABEL) for label in labels]
+        return sorted({key for dependency in touched for key in self.dependencies.dependents(dependency)})
+
+    def common_ready(self, obj: Object, own: Condition | None) -> Condition | None:
+        """Return the worst Ready of the manager's controllers of this kind, so that all of them write the same."""
+        if len(self._of_same_kind) == 1:
+            return own
+        stated = {} if own is None else {self.name: own}
+        for other in self._of_same_kind:
+            memory = other.records.get(obj.key)
+            if other is self or memory is None or memory.ready is None:
+                continue
+            if not other.stopped and other.handles(obj):
+                stated[other.name] = memory.ready
+        by_name = [stated[name] for name in sorted(stated)]
+        return min(by_name, key=lambda ready: _WORST_FIRST.get(ready.status, len(_WORST_FIRST)), default=None)
+
+    def warn(self, obj: Object, reason: str, message: str) -> None:
+        """Report a problem that does not fail the run, in an event and in the log."""
+        if self._warnings.allow((obj.head.uid, message), self.manager.clock.monotonic()) is not None:
+            _log.warning(message, reason=reason)
+            self.manager.events.event(ObjectRef.of(self.resource, obj), type="Warning", reason=reason, message=message)
+
+
+def _controller_uid(change: Change) -> Iterable[str]:
+    owner = change.head.controller
+    return () if owner is None else (owner.uid,)
