@@ -51,7 +51,7 @@ class TrackedWrite(Protocol):
 class WriteTracker(Protocol):
     """Hears of a write before it is sent, because the watch may report it before the response arrives."""
 
-    def begin_write(self, resource: Resource, key: Key, subresource: str, /) -> TrackedWrite | None: ...
+    def begin_write(self, resource: Resource, key: Key, subresource: str, /) -> TrackedWrite: ...
 
 
 class RunWrites:
@@ -59,7 +59,7 @@ class RunWrites:
 
     :ivar statuses: the objects whose status it has tried to write.
     :ivar updates: of its last conditional writes, the uid and the resourceVersions before and after; 0 before a create.
-    :ivar tracker: set by a controller that slows down its loops.
+    :ivar tracker: set for a run that may be part of a loop.
     """
 
     def __init__(self) -> None:

@@ -67,8 +67,6 @@ class RecentWrites:
     """The writes of all controllers of a manager to which a change may still be attributed."""
 
     def __init__(self) -> None:
-        # Most writes of other kinds, such as events, never cause a run, so they are not recorded.
-        self.waking_kinds: set[tuple[str, str]] = set()
         self.under_way: dict[ObjectId, ChainWrite] = {}
         self._done: dict[ObjectId, ChainWrite] = {}
         self._chains = 0
@@ -88,9 +86,6 @@ class RecentWrites:
 
     def cause_of(self, kind: GroupKind, change: Change, clock: Clock) -> ChainWrite | None:
         """Return the write to which a change is attributed; None if the change comes from outside."""
-        self.waking_kinds.add(kind)
-        if change.initial:
-            return None
         changed = (*kind, change.key)
         write = self.under_way.get(changed) or self._done.get(changed)
         if write is None and change.type is ChangeType.ADDED:
@@ -112,9 +107,7 @@ class ChainRun(msgspec.Struct):
     controller: str
     chain: Chain | None = None
 
-    def begin_write(self, resource: Resource, key: Key, subresource: str) -> PendingWrite | None:
-        if (resource.group, resource.kind) not in self.recent.waking_kinds:
-            return None
+    def begin_write(self, resource: Resource, key: Key, subresource: str) -> PendingWrite:
         if self.chain is None:
             self.chain = self.recent.new_chain()
         self.chain.writes += 1

@@ -266,14 +266,9 @@ class Controller:
         try:
             if predicate is None or predicate(change):
                 for key in mapper(change):
-                    if brake is not None:
-                        brake.note(key, kind, change)
-                    renews = brake is not None and brake.is_renewal(key, change)
-                    if self._echoes.defer(key, kind, change, predicate, renews=renews):
-                        continue
-                    if brake is not None and (delay := brake.delay(key)):
-                        self.enqueue(key, after=delay)
-                    else:
+                    if brake is not None and key in brake.suspects:
+                        self._wake_suspect(brake, key, kind, change, predicate)
+                    elif not self._echoes.defer(key, kind, change, predicate):
                         self.queue.add(key, priority=self._priority_of(key) or priority)
         except Exception as error:
             self._found_bug(error)
@@ -388,7 +383,7 @@ class Controller:
         if woken:
             self.enqueue(key, after=0.0 if brake is None or added else brake.delay(key))
         if brake is not None:
-            brake.end_run(key, runs_again=woken or due < math.inf)
+            brake.end_run(key, woken=woken, scheduled=due < math.inf)
 
     # Internals
 
@@ -402,6 +397,14 @@ class Controller:
                 events.event(ObjectRef.of(informer.resource, obj), type="Warning", reason="HotLoop", message=message)
 
         self._brake = LoopBrake(self.name, recent, self._clock, warn)
+
+    def _wake_suspect(
+        self, brake: LoopBrake, key: Key, kind: GroupKind, change: Change, predicate: Predicate | None
+    ) -> None:
+        """Enqueue a key that may be in a loop."""
+        brake.note(key, kind, change)
+        if not self._echoes.defer(key, kind, change, predicate, renews=brake.is_renewal(key, change)):
+            self.enqueue(key, after=brake.delay(key))
 
     def _background(self) -> Background:
         from .background import Background  # noqa: PLC0415 - few controllers need it

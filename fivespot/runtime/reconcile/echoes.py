@@ -47,7 +47,9 @@ class Echoes:
         self._deferred: dict[Key, set[_Deferred]] = {}
         self._failed: dict[Key, GroupKind] = {}
 
-    def defer(self, key: Key, kind: GroupKind, change: Change, predicate: Predicate | None, *, renews: bool) -> bool:
+    def defer(
+        self, key: Key, kind: GroupKind, change: Change, predicate: Predicate | None, *, renews: bool = False
+    ) -> bool:
         """Take a change that has passed its predicate; False if it needs a run for certain.
 
         :param renews: it does nothing but set timestamps to the time of the run.

@@ -3,10 +3,14 @@
 A run after a controller's own write is normal, and some controllers take one step in each. So the first runs of a key
 in a chain (``chains.py``) are prompt, and later ones only wait: none is dropped. A change from outside begins a new
 chain, and so runs the key at once.
+
+Most keys run once or twice for a change. To spare them the bookkeeping, writes are followed only for *suspects*: keys
+that were woken during their last run, that run often, or that have lately run in a chain.
 """
 
 from __future__ import annotations
 
+import math
 from collections.abc import Callable
 from datetime import datetime
 from typing import Final
@@ -22,12 +26,18 @@ from fivespot.runtime.telemetry import LogLimiter
 from .chains import ChainRun, ChainWrite, Laps, ObjectId, RecentWrites
 from .differences import differences, only_renews_timestamps
 
-_PROMPT_LAPS: Final = 20
+_OFTEN: Final = 6
+_PERIOD: Final = 30.0
+"""A key runs often if it runs ``_OFTEN`` times in a period of so many seconds."""
+_PROMPT_LAPS: Final = 18
 _PROGRESS_LAP: Final = 0.1
 """The part of a lap that a run counts for if a further object has caused it, as when each run creates one child."""
 _FIRST_WAIT: Final = 0.5
 _GROWTH: Final = 1.2
 _LONGEST_WAIT: Final = 300.0
+_SUSPECT_FOR: Final = 4 * _LONGEST_WAIT
+"""Seconds. In a loop of several keys, each is idle while the others wait."""
+_FOR_ONE_RUN: Final = math.inf
 _REPORT_AGAIN: Final = 600.0
 _FIELDS_SHOWN: Final = 3
 
@@ -53,22 +63,26 @@ class LoopBrake:
     """The loops of one controller.
 
     :param warn: records an event about the object of a key.
+    :ivar suspects: the keys whose changes have to be noted, each with the monotonic time until which that holds.
     :ivar slowed: for each key that waits or runs in a loop, a sentence that names the write.
     """
 
     def __init__(self, controller: str, recent: RecentWrites, clock: Clock, warn: Callable[[Key, str], None]) -> None:
+        self.suspects: dict[Key, float] = {}
         self.slowed: dict[Key, str] = {}
         self._controller = controller
         self._recent = recent
         self._clock = clock
         self._warn = warn
         self._reports = LogLimiter(_REPORT_AGAIN)
+        self._runs_in_period: dict[Key, int] = {}
+        self._period_ends = -math.inf
         # None stands for changes of which at least one came from outside.
         self._wakes: dict[Key, _Wake | None] = {}
         self._follow_up_since: dict[Key, datetime] = {}
 
     def note(self, key: Key, kind: GroupKind, change: Change) -> None:
-        """Take a change that maps to a key."""
+        """Take a change that maps to a suspect."""
         write = self._recent.cause_of(kind, change, self._clock)
         if write is None:
             self._wakes[key] = None
@@ -102,11 +116,20 @@ class LoopBrake:
         slowed_laps = int(laps.count) - _PROMPT_LAPS + 1
         return backoff_ceiling(slowed_laps, base=_FIRST_WAIT, cap=_LONGEST_WAIT, factor=_GROWTH)
 
-    def begin_run(self, key: Key) -> ChainRun:
-        """Count a run in the chain that has caused it, if any."""
+    def begin_run(self, key: Key) -> ChainRun | None:
+        """Count a run. For a suspect, return what follows its writes."""
+        now = self._clock.monotonic()
+        if now >= self._period_ends:
+            self._begin_period(now)
+        runs = self._runs_in_period[key] = self._runs_in_period.get(key, 0) + 1
+        if runs >= _OFTEN:
+            self.suspects[key] = now + _SUSPECT_FOR
+        if key not in self.suspects:
+            return None
         wake = self._wakes.pop(key, None)
         if wake is None or not wake.queued:
             return ChainRun(self._recent, self._clock, self._controller)
+        self.suspects[key] = now + _SUSPECT_FOR
         chain = wake.write.chain
         laps = chain.laps.setdefault((self._controller, key), Laps())
         # Many reactions to a single write, such as the steps of a rollout, are no loop.
@@ -117,20 +140,38 @@ class LoopBrake:
         self._follow_up_since[key] = self._clock.now()
         return ChainRun(self._recent, self._clock, self._controller, chain)
 
-    def end_run(self, key: Key, *, runs_again: bool) -> None:
-        """Forget the changes during a run that have not caused another one."""
+    def end_run(self, key: Key, *, woken: bool, scheduled: bool) -> None:
+        """Forget the changes during a run that have not caused another one.
+
+        :param woken: a change during the run causes another one.
+        :param scheduled: the key was enqueued already, for now or for later.
+        """
+        if key not in self.suspects:
+            if woken:
+                self.suspects[key] = _FOR_ONE_RUN
+            return
         self._follow_up_since.pop(key, None)
         wake = self._wakes.get(key)
         if wake is None or not wake.queued:
             self.slowed.pop(key, None)
+        runs_again = woken or scheduled
         if not runs_again or (wake is not None and not wake.queued):
             self._wakes.pop(key, None)
+        if not woken and key not in self._wakes and self.suspects[key] == _FOR_ONE_RUN:
+            del self.suspects[key]
 
     def clear(self) -> None:
         """Forget all keys, at the end of a term as leader."""
+        self.suspects.clear()
         self.slowed.clear()
         self._wakes.clear()
         self._follow_up_since.clear()
+
+    def _begin_period(self, now: float) -> None:
+        self._period_ends = now + _PERIOD
+        self._runs_in_period = {}
+        in_use = self._wakes.keys() | self._follow_up_since.keys() | self.slowed.keys()
+        self.suspects = {key: until for key, until in self.suspects.items() if now < until or key in in_use}
 
     def _report(self, key: Key, wake: _Wake) -> None:
         # Only the names of fields: the object may be a Secret.
