@@ -5,7 +5,7 @@ from __future__ import annotations
 import os
 import re
 from collections.abc import Callable, Mapping, Sequence
-from typing import Any, Final
+from typing import TYPE_CHECKING, Any, Final
 
 import structlog
 
@@ -13,11 +13,13 @@ from fivespot._program import run_program
 from fivespot.runtime import GroupKind, Key, Manager
 from fivespot.runtime.manager import ControllerFactory
 from fivespot.runtime.operator.rights import declared_rules
-from fivespot.runtime.webhooks import Webhooks
 from fivespot.settings import LEASE_NAME, LEASE_NAMESPACE, in_pod
 
 from . import manifests
 from .flags import parse_flags
+
+if TYPE_CHECKING:
+    from fivespot.runtime.webhooks import Webhooks
 
 _NAME: Final = re.compile(r"[a-z]([-a-z0-9]{0,61}[a-z0-9])?")
 _NAMESPACE: Final = re.compile(r"[a-z0-9]([-a-z0-9]{0,61}[a-z0-9])?")

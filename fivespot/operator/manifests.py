@@ -3,11 +3,13 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping, Sequence
-from typing import Any, Final
+from typing import TYPE_CHECKING, Any, Final
 
 from fivespot.runtime import Key
-from fivespot.runtime.webhooks import Webhooks
 from fivespot.settings import HEALTH_PORT, LEASE_NAMESPACE, METRICS_PORT, POD_NAME
+
+if TYPE_CHECKING:
+    from fivespot.runtime.webhooks import Webhooks
 
 Json = dict[str, Any]
 

@@ -3,8 +3,8 @@
 It knows Kubernetes and nothing of machines, and imports nothing of the rest of fivespot. ``docs/develop`` has hello
 world, a tutorial, and what is guaranteed and what is not; ``examples`` has programs to start from.
 
-``__all__`` lists what most controllers need; ``operator``, ``webhooks``, ``models``, ``crd`` and ``resources`` have the
-rest for an operator. ``docs/reference/python.md`` has every documented name.
+An ordinary operator imports from :mod:`fivespot.operator` alone. ``__all__`` lists what a controller needs that is put
+together by hand; ``docs/reference/python-runtime.md`` has every documented name.
 
 Heavy libraries are imported where they are used: aiohttp and prometheus_client for endpoints, kubernetes_asyncio for
 its models, pydantic with :mod:`fivespot.runtime.crd`, opentelemetry for traces. Unless it says otherwise, everything
