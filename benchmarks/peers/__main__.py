@@ -107,7 +107,10 @@ def _arguments() -> argparse.Namespace:
 
 def main() -> None:
     given = _arguments()
-    programs = [on_fivespot(build) for build in builds(given)] + ([declared()] if given.declared else [])
+    checkouts = builds(given)
+    programs = [on_fivespot(build) for build in checkouts]
+    if given.declared:
+        programs += [declared(build) for build in checkouts]
     for name in [name for name in PEERS if name not in given.without]:
         try:
             programs.append(PEERS[name]())

@@ -10,8 +10,8 @@ from functools import partial
 from typing import Any
 
 from benchmarks.peers.fivespot_runtime import CHILDREN, SCHEDULES, SERVERS, FirstPass, Schedule, Server
-from fivespot.runtime import AlreadyExistsError, Key, Resource, run
-from fivespot.runtime.operator import ReconcileContext, controller_for
+from fivespot.operator import AlreadyExistsError, Key, ReconcileContext, Resource, controller_for
+from fivespot.runtime import run
 
 
 async def reconcile(first_pass: FirstPass, server: Server, context: ReconcileContext) -> dict[str, Any] | None:
@@ -40,4 +40,5 @@ async def create(kind: Resource, server: Server, context: ReconcileContext) -> s
 if __name__ == "__main__":
     workers, first_pass = int(sys.argv[1]), FirstPass(int(sys.argv[2]))
     declared = controller_for(SERVERS, Server, partial(reconcile, first_pass), reads=[SCHEDULES], workers=workers)
+    # Started as the plain program is, so that only the controllers differ.
     run(lambda manager: manager.add(declared), name="peer")

@@ -6,7 +6,6 @@ import hashlib
 import re
 import shutil
 import subprocess
-import sys
 import tempfile
 import tomllib
 from collections.abc import Callable, Iterator, Mapping
@@ -51,10 +50,12 @@ def on_fivespot(build: Build) -> Program:
     return Program(name, f"on {python}", [build.python, str(script)], {"PYTHONPATH": str(build.checkout)})
 
 
-def declared() -> Program:
-    """Return the Python program that uses ``controller_for``."""
-    command = [sys.executable, "-m", "benchmarks.peers.fivespot_declared"]
-    return Program("controller_for", "of this checkout", command, {"PYTHONPATH": str(REPOSITORY)})
+def declared(build: Build) -> Program:
+    """Return a checkout's own program that uses ``controller_for``, on the same interpreter as the plain one."""
+    plain = on_fivespot(build)
+    # Without -P, the working directory would come before the checkout.
+    command = [build.python, "-P", "-m", "benchmarks.peers.fivespot_declared"]
+    return Program(plain.name.replace("fivespot", "controller_for", 1), plain.version, command, plain.environ)
 
 
 def _on_controller_runtime() -> Program:
