@@ -28,12 +28,12 @@ _REACTION: Final = 1.0
 class Laps(msgspec.Struct):
     """The runs of one key in one chain.
 
-    :ivar writes_seen: the number of writes that the chain had made when the last of these runs began.
+    :ivar last_write: the number of the latest write that has caused one of them.
     :ivar woken_by: the objects whose changes have caused them.
     """
 
     count: float = 0.0
-    writes_seen: int = 0
+    last_write: int = 0
     woken_by: set[ObjectId] = msgspec.field(default_factory=set)
 
 

@@ -133,9 +133,9 @@ class LoopBrake:
         chain = wake.write.chain
         laps = chain.laps.setdefault((self._controller, key), Laps())
         # Many reactions to a single write, such as the steps of a rollout, are no loop.
-        if wake.write.number > laps.writes_seen:
+        if wake.write.number > laps.last_write:
             laps.count += _PROGRESS_LAP if laps.count < _PROMPT_LAPS and _is_progress(wake, laps) else 1
-        laps.writes_seen = chain.writes
+            laps.last_write = wake.write.number
         laps.woken_by.update(wake.objects)
         self._follow_up_since[key] = self._clock.now()
         return ChainRun(self._recent, self._clock, self._controller, chain)
