@@ -6,11 +6,14 @@ import json
 import re
 import subprocess
 import sys
+from fnmatch import fnmatch
 
 import pytest
 import yaml
 from click.testing import CliRunner
+from hatchling.builders.wheel import WheelBuilder
 
+from fivespot import __version__
 from fivespot.cli.main import cli
 from fivespot.runtime import ConfigError
 
@@ -78,3 +81,11 @@ def test_the_manifests_are_the_same_in_both_formats_and_all_that_is_printed(modu
 def test_a_mistake_is_named(module, arguments, words) -> None:
     with pytest.raises(ConfigError, match=words):
         invoke("manifests", "--image", "bells:2", *arguments)
+
+
+def test_the_project_pins_a_wheel_that_a_clone_has_too(tmp_path) -> None:
+    invoke("new-operator", "Bell", "--output", tmp_path)
+    wheel = tmp_path / f"fivespot-{__version__}-py3-none-any.whl"
+    [requirement] = WheelBuilder(str(tmp_path)).metadata.core.dependencies_complex.values()
+    assert (requirement.name, requirement.url) == ("fivespot", wheel.as_uri())
+    assert not [each for each in (tmp_path / ".gitignore").read_text().split() if fnmatch(wheel.name, each)]
