@@ -6,12 +6,22 @@ from typing import Generic, TypeVar
 
 from kubernetes_asyncio.client import V1Job, V1JobSpec
 
-from fivespot.runtime import Key, Manager, Resource, run
-from fivespot.runtime.crd import CrdVersion, crd
-from fivespot.runtime.models import CustomResource, Embedded, Model, Status
-from fivespot.runtime.operator import ReconcileContext, controller_for
-from fivespot.runtime.resources import JOBS
-from fivespot.runtime.webhooks import AdmissionRequest, Webhooks
+from fivespot.operator import (
+    JOBS,
+    AdmissionRequest,
+    CrdVersion,
+    CustomResource,
+    Embedded,
+    Key,
+    Model,
+    Operator,
+    ReconcileContext,
+    Resource,
+    Status,
+    Webhooks,
+    controller_for,
+    crd,
+)
 
 
 class Schedule(Model):
@@ -45,11 +55,10 @@ class Cron(CustomResource, Generic[When]):
 CronJobV1 = Cron[str]
 CronJob = Cron[Schedule]
 V1, V2 = (Resource("batch.example.com", version, "cronjobs", "CronJob") for version in ("v1", "v2"))
-WEBHOOKS, SERVICE = Webhooks(V2.qualified), Key("cron-system", "cron-webhooks")
+WEBHOOKS = Webhooks(V2.qualified)
+CONVERSION = WEBHOOKS.conversion(Key("cron-operator", "cron-operator"))
 VERSIONS = [CrdVersion("v1", CronJobV1, storage=False), CrdVersion("v2", CronJob)]
-DEFINITION = crd(
-    group=V2.group, kind=V2.kind, plural=V2.plural, versions=VERSIONS, conversion=WEBHOOKS.conversion(SERVICE)
-)
+DEFINITION = crd(group=V2.group, kind=V2.kind, plural=V2.plural, versions=VERSIONS, conversion=CONVERSION)
 
 
 def values(field: str, limit: int) -> list[int]:
@@ -80,8 +89,7 @@ def downgrade(cron: CronJob) -> CronJobV1:
 
 @WEBHOOKS.mutate(V2, CronJob)
 def default(cron: CronJob, request: AdmissionRequest[CronJob]) -> None:
-    if cron.spec.history is None:
-        cron.spec.history = 3
+    cron.spec.history = 3 if cron.spec.history is None else cron.spec.history
 
 
 @WEBHOOKS.validate(V2, CronJob)
@@ -106,7 +114,6 @@ async def reconcile(cron: CronJob, context: ReconcileContext) -> CronStatus:
     finished = [job for job in jobs if has_ended(job.read(V1Job))]
     for job in finished[cron.spec.history or 0 :]:
         await context.client.delete(JOBS, job.key, uid=job.head.uid)
-
     context.requeue_after = (min(start for start in starts if start > context.now) - context.now).total_seconds()
     return CronStatus(active=len(jobs) - len(finished), last_schedule_time=last)
 
@@ -116,12 +123,8 @@ def has_ended(job: V1Job) -> bool:
 
 
 CONTROLLER = controller_for(V2, CronJob, reconcile, owns=[JOBS])
-
-
-def setup(manager: Manager) -> None:
-    manager.add(CONTROLLER)
-    WEBHOOKS.serve(manager)
-
+RULES = [{"apiGroups": ["batch"], "resources": ["jobs"], "verbs": ["delete"]}]
+OPERATOR = Operator("cron-operator", controllers=[CONTROLLER], definitions=[DEFINITION], webhooks=WEBHOOKS, rules=RULES)
 
 if __name__ == "__main__":
-    run(setup, name="cron-operator")
+    OPERATOR.main()

@@ -5,9 +5,7 @@ A namespace asks with the label `example.com/secrets-from: NAMESPACE`, so nobody
 
 from kubernetes_asyncio.client import V1ObjectMeta, V1Secret
 
-from fivespot.runtime import Key, Object, run
-from fivespot.runtime.operator import ReconcileContext, controller_for
-from fivespot.runtime.resources import NAMESPACES, SECRETS
+from fivespot.operator import NAMESPACES, SECRETS, Key, Object, Operator, ReconcileContext, controller_for
 
 SHARED, FROM, COPY_OF = "example.com/shared", "example.com/secrets-from", "example.com/copy-of"
 
@@ -43,6 +41,8 @@ def is_shared(secret: Object) -> bool:
 CONTROLLER = controller_for(
     SECRETS, V1Secret, reconcile, reads=[NAMESPACES, SECRETS], when=is_shared, finalizer=SHARED, finalize=remove_copies
 )
+COPYING = {"apiGroups": [""], "resources": ["secrets"], "verbs": ["create", "update", "delete"]}
+OPERATOR = Operator("secret-replicator", controllers=[CONTROLLER], rules=[COPYING])
 
 if __name__ == "__main__":
-    run(lambda manager: manager.add(CONTROLLER), name="secret-replicator")
+    OPERATOR.main()

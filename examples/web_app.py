@@ -5,11 +5,21 @@ from typing import Annotated
 from kubernetes_asyncio.client import V1Deployment
 from pydantic import Field
 
-from fivespot.runtime import Condition, Resource, run
-from fivespot.runtime.crd import CrdVersion, Scale, crd
-from fivespot.runtime.models import CustomResource, Model, Status
-from fivespot.runtime.operator import ReconcileContext, controller_for
-from fivespot.runtime.resources import DEPLOYMENTS, SERVICES
+from fivespot.operator import (
+    DEPLOYMENTS,
+    SERVICES,
+    Condition,
+    CrdVersion,
+    CustomResource,
+    Model,
+    Operator,
+    ReconcileContext,
+    Resource,
+    Scale,
+    Status,
+    controller_for,
+    crd,
+)
 
 
 class WebAppSpec(Model):
@@ -50,6 +60,7 @@ async def reconcile(app: WebApp, context: ReconcileContext) -> WebAppStatus:
 
 
 CONTROLLER = controller_for(WEB_APPS, WebApp, reconcile, owns=[DEPLOYMENTS, SERVICES])
+OPERATOR = Operator("web-app-operator", controllers=[CONTROLLER], definitions=[DEFINITION])
 
 if __name__ == "__main__":
-    run(lambda manager: manager.add(CONTROLLER), name="web-app-operator")
+    OPERATOR.main()

@@ -9,8 +9,8 @@ from importlib import import_module
 from typing import TYPE_CHECKING, Any
 
 if TYPE_CHECKING:
-    from fivespot.runtime.resources import *
     from fivespot.runtime import (
+        CRDS,
         AlreadyExistsError,
         ApiError,
         Client,
@@ -27,16 +27,17 @@ if TYPE_CHECKING:
         Resource,
         Selector,
         TerminalError,
-        CRDS,
         connect,
         find_condition,
         merge_patch,
     )
-    from fivespot.runtime.errors import TemporaryError
     from fivespot.runtime.crd import Cel, Column, CrdVersion, Scale, crd
+    from fivespot.runtime.errors import TemporaryError
     from fivespot.runtime.models import CustomResource, Embedded, Model, ObjectMeta, Status
     from fivespot.runtime.operator import ReconcileContext, controller_for
+    from fivespot.runtime.resources import *
     from fivespot.runtime.webhooks import AdmissionRequest, Webhooks
+
     from .definition import Operator
 
 __all__ = [  # noqa: RUF022 - in the order of the reference
@@ -123,7 +124,6 @@ _HOMES = (
     "fivespot.runtime.errors",
     "fivespot.runtime",
     "fivespot.runtime.operator",
-    "fivespot.operator.definition",
     "fivespot.runtime.models",
     "fivespot.runtime.crd",
     "fivespot.runtime.webhooks",
@@ -135,9 +135,11 @@ if not TYPE_CHECKING:  # or type checkers would take every misspelt name for Any
 
     def __getattr__(name: str) -> Any:
         # On first use, so that a program loads pydantic and the webhooks only if it has such models, or webhooks.
+        if name == "Operator":
+            return import_module(f"{__name__}.definition").Operator
         if name in __all__:
             for home in map(import_module, _HOMES):
-                if name in dir(home):
+                if name in home.__all__:
                     return getattr(home, name)
         raise AttributeError(f"module {__name__!r} has no attribute {name!r}")
 

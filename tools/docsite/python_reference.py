@@ -6,11 +6,13 @@ import ast
 import inspect
 import re
 import textwrap
+from collections import defaultdict
 from collections.abc import Iterator
 from functools import cache
 from importlib import import_module
 from importlib.util import resolve_name
 from itertools import zip_longest
+from typing import NamedTuple
 
 from compat.public import PUBLIC, documented_names
 
@@ -20,24 +22,64 @@ _Function = ast.FunctionDef | ast.AsyncFunctionDef
 _FIELD = re.compile(r"^:(param|ivar|raises|returns?) ?([^:\n]*): ", re.MULTILINE)
 _ROLE = re.compile(r":\w+:`(?:~[\w.]*\.)?([^`]+)`")
 _WIDTH = 110
+_TOP = (
+    "fivespot.operator",
+    "fivespot.providers.sdk",
+    "fivespot.testing.cluster",
+    "fivespot.testing.faults",
+    "fivespot.testing.virtual_time",
+    "fivespot.testing.conformance",
+)
+PAGES = {"python.md": _TOP, "python-runtime.md": tuple(module for module in PUBLIC if module not in _TOP)}
+"""Page -> its modules. A name that several modules offer is described under the first of them."""
 
 
-def python_reference() -> Iterator[str]:
-    """Yield the blocks of the page: a section for each public module."""
-    for module in PUBLIC:
+class _Definition(NamedTuple):
+    """The statement that defines a name, the text below it, and the module that has it."""
+
+    node: ast.stmt
+    note: str
+    module: str
+
+
+def python_reference(page: str) -> Iterator[str]:
+    """Yield the blocks of a page: a section for each of its modules."""
+    for module in PAGES[page]:
         yield f"## {module}"
         yield _inline(inspect.cleandoc(import_module(module).__doc__ or "").partition("\n\n")[0])
-        constants = []
+        by_section = defaultdict[tuple[str, str], list[str]](list)
         for name in documented_names(module):
-            node, note = _definition(module, name)
-            if isinstance(node, ast.ClassDef):
-                yield from (f"### {name}", *_class(node))
-            elif isinstance(node, _Function):
-                yield from (f"### {name}", _code(_signature(node)), *_docstring(ast.get_docstring(node) or ""))
-            else:
-                constants.append((f"`{name}`", _inline(note) or _value(node)))
-        if constants:
-            yield from (f"### Values of {module}", table(("Name", "Meaning"), constants))
+            by_section[_sections()[_definition(module, name).node]].append(name)
+        own_names = by_section.pop((page, module), [])
+        for (other_page, other_module), names in by_section.items():
+            link = f"[{other_module}]({other_page}#{other_module.replace('.', '')})"
+            yield f"Described under {link}: {', '.join(f'`{name}`' for name in names)}."
+        yield from _descriptions(module, own_names)
+
+
+def _descriptions(module: str, names: list[str]) -> Iterator[str]:
+    constants = []
+    for name in names:
+        node, note, home = _definition(module, name)
+        if isinstance(node, ast.ClassDef):
+            yield from (f"### {name}", *_class(node, home))
+        elif isinstance(node, _Function):
+            yield from (f"### {name}", _code(_signature(node)), *_docstring(ast.get_docstring(node) or ""))
+        else:
+            constants.append((f"`{name}`", _inline(note) or _value(node)))
+    if constants:
+        yield from (f"### Values of {module}", table(("Name", "Meaning"), constants))
+
+
+@cache
+def _sections() -> dict[ast.stmt, tuple[str, str]]:
+    """Map the definition of each documented name to the page and the module under which it is described."""
+    sections: dict[ast.stmt, tuple[str, str]] = {}
+    for page, modules in PAGES.items():
+        for module in modules:
+            for name in documented_names(module):
+                sections.setdefault(_definition(module, name).node, (page, module))
+    return sections
 
 
 @cache
@@ -45,11 +87,12 @@ def _statements(module: str) -> list[ast.stmt]:
     return ast.parse(inspect.getsource(import_module(module))).body
 
 
-def _definition(module: str, name: str) -> tuple[ast.stmt, str]:
-    """Follow imports to the statement that defines a name; returns also the text below it."""
+@cache
+def _definition(module: str, name: str) -> _Definition:
+    """Follow imports to the statement that defines a name."""
     for node, note in reversed(list(_with_notes(_statements(module)))):
         if _name(node) == name:
-            return node, note
+            return _Definition(node, note, module)
     for each in (inner for statement in _statements(module) for inner in ast.walk(statement)):
         if isinstance(each, ast.ImportFrom):
             source = resolve_name("." * each.level + (each.module or ""), import_module(module).__package__)
@@ -80,9 +123,20 @@ def _value(node: ast.stmt) -> str:
     return " or ".join(f"`{part}`" for part in text.split(" | ")) if 0 < len(text) <= 2 * _WIDTH else ""
 
 
-def _class(node: ast.ClassDef) -> Iterator[str]:
+def _members(node: ast.ClassDef, module: str) -> dict[str, tuple[ast.stmt, str]]:
+    """Return the members of a class, with those that it inherits from classes which have no description."""
+    members: dict[str, tuple[ast.stmt, str]] = {}
+    for base in reversed(getattr(import_module(module), node.name).__bases__):
+        if base.__module__.startswith("fivespot."):
+            found = _definition(base.__module__, base.__name__)
+            if isinstance(found.node, ast.ClassDef) and found.node not in _sections():
+                members |= _members(found.node, found.module)
     # By name, so that the last of several overloads stands for them.
-    members = {_name(each): (each, note) for each, note in _with_notes(node.body)}
+    return members | {_name(each): (each, note) for each, note in _with_notes(node.body)}
+
+
+def _class(node: ast.ClassDef, module: str) -> Iterator[str]:
+    members = _members(node, module)
     public = [found for name, found in members.items() if name and not name.startswith(("_", "model_config"))]
     bases = ", ".join(ast.unparse(base) for base in node.bases)
     lines = [f"class {node.name}({bases})" if bases else f"class {node.name}"]

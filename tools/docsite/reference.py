@@ -2,20 +2,22 @@
 
 from __future__ import annotations
 
+from collections.abc import Callable, Iterable
+from functools import partial
 from pathlib import Path
 
 from .api_reference import api_reference
 from .cli_reference import cli_reference
 from .content import DOCS
 from .controls_reference import controls_reference
-from .python_reference import python_reference
+from .python_reference import PAGES, python_reference
 from .status_reference import status_reference
 
-_GENERATORS = {
+_GENERATORS: dict[str, Callable[[], Iterable[str]]] = {
     "api.md": api_reference,
     "cli.md": cli_reference,
     "controls.md": controls_reference,
-    "python.md": python_reference,
+    **{page: partial(python_reference, page) for page in PAGES},
     "status.md": status_reference,
 }
 _MARK = "<!-- The rest is written by ./dev reference. Do not edit. -->"

@@ -17,6 +17,7 @@ from docsite.redirects import moved_pages, redirects
 from docsite.reference import reference_pages
 from docsite.status_reference import meanings, written_names
 from fivespot.cli.main import cli
+from fivespot.operator import Client
 from fivespot.providers.registry import SHIPPED
 
 
@@ -84,11 +85,29 @@ def test_descriptions_are_escaped_outside_of_code_only() -> None:
 
 
 def test_the_python_reference_has_signatures_and_docstrings_and_no_plumbing(site: dict[str, str]) -> None:
-    page = site["reference/python.md"]
+    page = site["reference/python.md"] + site["reference/python-runtime.md"]
     assert all(f"\n## {module}\n" in page for module in PUBLIC)
     assert "def Webhooks.convert(resource: Resource, model: type[T], *, to: str)" in page
     assert "- Raises `ValueError`: " in page
     assert not re.findall(r":(?:param|ivar|class|meth|func)\b.*|### (?:PlanBook|WireMeta|QueueEntry)", page)
+
+
+def test_the_python_reference_leads_with_what_authors_import(site: dict[str, str]) -> None:
+    top = site["reference/python.md"]
+    lower = site["reference/python-runtime.md"]
+    assert re.findall(r"^## (.*)", top, re.MULTILINE)[:2] == ["fivespot.operator", "fivespot.providers.sdk"]
+    assert "### Informer\n" in lower
+    assert "### Client\n" not in lower
+    members = [name for name in dir(Client) if not name.startswith("_")]
+    assert [name for name in members if f"Client.{name}" not in top] == []
+
+
+def test_guides_examples_and_the_template_of_operators_have_one_way_in() -> None:
+    guides = ["library", "write-a-controller", "operators", "webhooks", "deploying", "testing"]
+    files = [DOCS / "develop" / f"{name}.md" for name in guides]
+    files += ROOT.glob("fivespot/cli/_operator_template/*.py.in")
+    files += [path for path in ROOT.glob("examples/*.py") if "controller_for" in path.read_text()]
+    assert [path.name for path in files if "from fivespot.runtime" in path.read_text()] == []
 
 
 def test_the_promise_names_the_public_modules() -> None:
