@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import subprocess
+import sys
 from functools import wraps
 
 import pytest
@@ -143,3 +145,26 @@ def test_the_api_server_is_led_to_the_webhooks_and_trusts_them() -> None:
         "matchLabels": {"a": "b"},
         "matchExpressions": [{"key": "kubernetes.io/metadata.name", "operator": "NotIn", "values": ["tower"]}],
     }
+
+
+def test_installations_in_two_namespaces_keep_their_own_rights() -> None:
+    first = by_kind(Operator("bells"))
+    second = by_kind(Operator("bells"), namespace="tower")
+    for kind in ("ClusterRole", "ClusterRoleBinding"):
+        assert first[kind]["metadata"]["name"] == "bells" != second[kind]["metadata"]["name"]
+    assert second["ClusterRoleBinding"]["roleRef"]["name"] == second["ClusterRole"]["metadata"]["name"]
+
+
+def test_every_name_can_be_imported_and_pydantic_is_loaded_only_for_its_models() -> None:
+    code = """
+import sys
+from fivespot.operator import SECRETS, Operator, controller_for
+Operator("bells", controllers=[controller_for(SECRETS, dict, print)])
+assert "pydantic" not in sys.modules
+from fivespot.operator import *
+from fivespot.operator import crd
+from fivespot.runtime import resources
+assert callable(crd) and set(resources.__all__) <= globals().keys()
+assert not {"kubernetes_asyncio", "aiohttp"} & sys.modules.keys()
+"""
+    subprocess.run([sys.executable, "-c", code], check=True)

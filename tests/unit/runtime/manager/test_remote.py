@@ -95,7 +95,9 @@ async def test_closing_frees_its_name_and_leaves_no_task(fivespot_cluster, other
         await edge.cache.informer(MAPS).wait_synced()
         with pytest.raises(ValueError, match="edge"):
             running.manager.add_cluster("edge", other.connect())
+        assert edge.error is None
         edge.close()
+        assert "closed" in str(edge.error)
         running.manager.add_cluster("edge", other.connect()).close()
         edge.close()
         await asyncio.sleep(1)

@@ -7,12 +7,13 @@ from contextlib import suppress
 
 import pytest
 
-from fivespot.runtime import AlreadyExistsError, Key, Selector, merge_patch
+from fivespot.runtime import AlreadyExistsError, Key, Resource, Selector, merge_patch
+from fivespot.runtime.crd import CrdVersion, crd
 from fivespot.runtime.objects import Exists
 from fivespot.runtime.operator import controller_for
 from fivespot.runtime.resources import CONFIG_MAPS, SECRETS
-from fivespot.testing.faults import Latency, Rule
-from support.notes import NOTES, A, Note, NoteStatus, ready, status_in, with_note
+from fivespot.testing.faults import Latency, Reset, Rule
+from support.notes import NOTES, A, Note, NoteStatus, event_notes, ready, status_in, with_note
 
 THEIRS = {"metadata": {"name": "a", "namespace": "default"}, "data": {"text": "theirs"}}
 
@@ -192,6 +193,7 @@ async def test_a_child_that_may_not_be_removed_is_reported_with_the_result(clust
 @pytest.mark.parametrize(
     "options",
     [
+        {"adopt": [SECRETS]},
         {"prune": True},
         {"prune": [SECRETS]},
         {"selectors": {NOTES: Selector()}},
@@ -202,3 +204,61 @@ async def test_a_child_that_may_not_be_removed_is_reported_with_the_result(clust
 def test_a_declaration_that_cannot_work_is_refused(options) -> None:
     with pytest.raises(ValueError, match=next(iter(options))):
         controller_for(NOTES, Note, store, owns=[CONFIG_MAPS], **options)
+
+
+@pytest.mark.parametrize("responses_lost", [False, True])
+async def test_each_of_many_pruned_children_has_its_event(cluster, responses_lost) -> None:
+    words = [f"word{number}" for number in range(40)]
+    await edit(cluster, " ".join(words))
+    if responses_lost:
+        cluster.faults.add(Rule(Reset(after=True), verb="delete", times=8))
+    async with cluster.manager(controller_for(NOTES, Note, each_word, owns=[CONFIG_MAPS], prune=[CONFIG_MAPS])):
+        assert await names(cluster) == set(words)
+        await edit(cluster, "")
+        await asyncio.sleep(60)
+    notes = await event_notes(cluster.client, "Pruning")
+    assert [word for word in words if not any(f"default/{word}:" in note for note in notes)] == []
+
+
+async def test_a_users_object_of_a_selected_kind_is_found_by_name_if_the_kind_is_read_too(cluster) -> None:
+    async def reconcile(note, context):
+        await store(note, context)
+        found = context.get(CONFIG_MAPS, Key("default", "settings"))
+        return NoteStatus(phase=found and found.decode()["data"]["tone"], text_length=len(context.list(CONFIG_MAPS)))
+
+    selectors = {CONFIG_MAPS: Selector.labels({"app": "notes"})}
+    declared = controller_for(NOTES, Note, reconcile, owns=[CONFIG_MAPS], reads=[CONFIG_MAPS], selectors=selectors)
+    async with cluster.manager(declared, strict=True):
+        for tone in ("dry", "warm"):
+            await cluster.client.apply(CONFIG_MAPS, Key("default", "settings"), {"data": {"tone": tone}})
+            status = await status_in(cluster, 2)
+            assert (status["phase"], status["textLength"]) == (tone, 1)
+
+
+@pytest.mark.parametrize("parameter", ["owns", "reads"])
+@pytest.mark.parametrize("resets", [0, 6], ids=["at once", "after another error"])
+async def test_a_kind_that_is_not_installed_has_no_objects_until_it_is(cluster, parameter, resets) -> None:
+    memos = Resource("optional.example.com", "v1", "memos", "Memo")
+    if resets:
+        cluster.faults.add(Rule(Reset(), resource="memos", times=resets))
+
+    def count(note, context):
+        return NoteStatus(text_length=len(context.list(memos)))
+
+    async with cluster.manager(controller_for(NOTES, Note, count, **{parameter: [memos]}), strict=True) as running:
+        assert (await status_in(cluster, 200))["textLength"] == 0
+        assert running.manager.health.ready().ok
+        await cluster.install(crd(group=memos.group, kind="Memo", plural="memos", versions=[CrdVersion("v1", Note)]))
+        await cluster.client.apply(memos, A, {"spec": {}})
+        assert (await status_in(cluster, 60))["textLength"] == 1
+
+
+async def test_an_owner_that_is_deleted_during_its_run_adopts_nothing(cluster) -> None:
+    async def reconcile(note, context):
+        await cluster.client.delete(NOTES, A, uid=note.metadata.uid)
+        await store(note, context)
+
+    orphan = await cluster.client.create(CONFIG_MAPS, THEIRS)
+    async with cluster.manager(controller_for(NOTES, Note, reconcile, owns=[CONFIG_MAPS], adopt=[CONFIG_MAPS])):
+        await asyncio.sleep(30)
+    assert (await cluster.client.get(CONFIG_MAPS, A)).head.version == orphan.head.version

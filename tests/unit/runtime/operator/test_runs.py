@@ -3,12 +3,15 @@
 from __future__ import annotations
 
 import asyncio
+import time
 from contextlib import asynccontextmanager
 from contextvars import Context
+from itertools import pairwise
 from typing import Literal
 
 import pytest
 
+from fivespot.operator import TemporaryError, TerminalError
 from fivespot.runtime import Condition, ConflictError, merge_patch
 from fivespot.runtime.operator import controller_for
 from fivespot.runtime.resources import CONFIG_MAPS
@@ -237,3 +240,63 @@ async def test_a_lifespan_whose_own_tasks_fail_is_entered_again(cluster, fail) -
 
     async with cluster.manager(controller_for(NOTES, Note, lambda note, context: None, lifespan=lifespan)):
         assert ready(await status_in(cluster, 10))[0] == "True"
+
+
+async def test_only_a_lifespan_that_requires_an_argument_gets_the_client(cluster) -> None:
+    @asynccontextmanager
+    async def reading(client):
+        yield (await client.get(NOTES, A)).read(Note).spec.text
+
+    @asynccontextmanager
+    async def session(base_url="unset"):
+        yield base_url
+
+    def show_state(note, context):
+        return NoteStatus(phase=context.state)
+
+    for lifespan, state in ((reading, "one"), (session, "unset")):
+        async with cluster.manager(controller_for(NOTES, Note, show_state, lifespan=lifespan), strict=True):
+            assert (await status_in(cluster, 2))["phase"] == state
+
+
+@pytest.mark.parametrize("set_first", [True, False], ids=["set before the failure", "set by the last success"])
+async def test_the_interval_limits_the_back_off(cluster, set_first) -> None:
+    runs = []
+
+    def reconcile(note, context):
+        runs.append(cluster.elapsed)
+        if set_first:
+            context.requeue_after = 25
+        if set_first or len(runs) > 1:
+            raise TimeoutError
+        context.requeue_after = 25
+
+    async with cluster.manager(controller_for(NOTES, Note, reconcile), strict=True):
+        await asyncio.sleep(900)
+    assert max(later - earlier for earlier, later in pairwise([*runs, 900])) < 26
+    assert len(runs) < 70
+
+
+@pytest.mark.parametrize(
+    ("error", "reason", "seconds"),
+    [(TemporaryError("no ink", delay=40), "Waiting", [0, 40, 80]), (TerminalError("no ink"), "ReconcileFailed", [0])],
+)
+async def test_an_error_that_says_when_to_run_again_goes_before_the_interval(cluster, error, reason, seconds) -> None:
+    runs = []
+
+    def reconcile(note, context):
+        runs.append(round(cluster.elapsed))
+        context.requeue_after = 7
+        raise error
+
+    async with cluster.manager(controller_for(NOTES, Note, reconcile), strict=True):
+        assert ready(await status_in(cluster, 100)) == ("False", reason, "no ink")
+    assert runs == seconds
+
+
+async def test_a_call_in_a_thread_takes_no_virtual_time(cluster) -> None:
+    async def reconcile(note, context):
+        await asyncio.to_thread(time.sleep, 0.1)
+
+    async with cluster.manager(controller_for(NOTES, Note, reconcile, timeout=0.01), strict=True):
+        assert ready(await status_in(cluster, 1))[0] == "True"

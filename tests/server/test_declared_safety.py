@@ -1,0 +1,223 @@
+"""A declared controller loses nothing silently and comes to rest, also with children that are older than it."""
+
+from __future__ import annotations
+
+import json
+import shlex
+from copy import deepcopy
+from functools import partial
+
+import pytest
+
+from fivespot.operator import (
+    CONFIG_MAPS,
+    CRDS,
+    DEPLOYMENTS,
+    SECRETS,
+    CrdVersion,
+    Key,
+    Resource,
+    TemporaryError,
+    TerminalError,
+    connect,
+    controller_for,
+    crd,
+    find_condition,
+    merge_patch,
+)
+from fivespot.runtime import owner_reference
+from support.notes import Note, NoteStatus, event_notes
+from support.operators import managing, until
+
+
+class Desk:
+    """One Note, of a kind that only this test has."""
+
+    def __init__(self, client, kubeconfig, namespace) -> None:
+        self.client = client
+        self.kubeconfig = kubeconfig
+        self.key = Key(namespace, "memo")
+        self.notes = Resource(f"{namespace}.example.com", "v1", "notes", "Note")
+
+    def running(self, *functions, **options):
+        def setup(manager):
+            for function in functions:
+                manager.add(controller_for(self.notes, Note, function, name=function.__name__, **options))
+
+        return managing(self.kubeconfig, setup)
+
+    async def write(self, text):
+        return await until(partial(self.client.apply, self.notes, self.key, {"spec": {"text": text}}))
+
+    async def ready(self, reason="Reconciled"):
+        """Wait until Ready has this reason for the current spec, and return its message."""
+
+        async def check():
+            note = await self.client.get(self.notes, self.key)
+            found = find_condition(note.decode()["status"]["conditions"], "Ready") or {}
+            return found["reason"] == reason and found["observedGeneration"] == note.head.generation and found
+
+        return (await until(check))["message"]
+
+    async def events(self, reason):
+        return await until(partial(event_notes, self.client, reason, self.key.namespace))
+
+    async def child(self, resource):
+        return await self.client.get(resource, self.key)
+
+
+@pytest.fixture
+async def desk(control_plane, namespace, request):
+    async with await connect(kubeconfig=str(control_plane.admin_kubeconfig)) as connection:
+        desk = Desk(connection.client, control_plane.admin_kubeconfig, namespace)
+        body = deepcopy(crd(group=desk.notes.group, kind="Note", plural="notes", versions=[CrdVersion("v1", Note)]))
+        if getattr(request, "param", "") == "without subresources":
+            del body["spec"]["versions"][0]["subresources"]
+        definition = await desk.client.create(CRDS, body)
+        await desk.write("ann bob")
+        yield desk
+        await desk.client.delete(CRDS, definition.key, uid=definition.head.uid)
+
+
+async def store_words(note, context):
+    await context.apply(SECRETS, {"stringData": dict.fromkeys(note.spec.text.split(), "made-up")})
+
+
+async def test_a_child_is_pruned_only_by_a_whole_run_that_does_not_ask_for_it(desk) -> None:
+    async def create_once(note, context):
+        if note.spec.text == "later":
+            raise TemporaryError("the printer is warming up")
+        if note.spec.text and context.get(CONFIG_MAPS, context.key) is None:
+            await context.create(CONFIG_MAPS, {"data": {"first": note.spec.text}})
+
+    async with desk.running(create_once, owns=[CONFIG_MAPS], prune=[CONFIG_MAPS]):
+        await desk.ready()
+        first = await desk.child(CONFIG_MAPS)
+        for text, reason in (("later", "Waiting"), ("eve", "Reconciled")):
+            await desk.write(text)
+            await desk.ready(reason)
+            assert (await desk.child(CONFIG_MAPS)).head.uid == first.head.uid
+        await desk.write("")
+        await desk.ready()
+        [note] = await desk.events("Pruning")
+    assert f"ConfigMap {desk.key}" in note
+    assert desk.key not in [each.key for each in await desk.client.list(CONFIG_MAPS, desk.key.namespace)]
+
+
+async def test_a_run_that_reads_its_own_timestamp_rests_or_is_named(desk) -> None:
+    runs = []
+
+    async def stamp(note, context):
+        runs.append(note.spec.text)
+        context.requeue_after = 900 if note.spec.text else None
+        context.get(CONFIG_MAPS, context.key)
+        await context.apply(CONFIG_MAPS, {"data": {"seen": context.now.isoformat()}})
+
+    async with desk.running(stamp, owns=[CONFIG_MAPS]) as manager:
+
+        async def rests():
+            return runs and all((each.due_in or 0) > 600 for each in manager.controllers[0].queue.snapshot())
+
+        await until(rests)
+        assert len(runs) < 10
+        await desk.write("")
+        assert "data.seen" in (await desk.events("HotLoop"))[0]
+
+
+async def test_two_controllers_of_a_kind_agree_on_ready(desk) -> None:
+    runs = []
+
+    def accept(note, context):
+        runs.append(note.spec.text)
+
+    def check_spelling(note, context):
+        if "bob" in note.spec.text:
+            raise TerminalError("spec.text: write Bob")
+
+    async with desk.running(accept, check_spelling) as manager:
+
+        async def rests():
+            return not any(each.queue.snapshot() for each in manager.controllers)
+
+        for text, reason in (("bob", "ReconcileFailed"), ("Bob", "Reconciled")):
+            await desk.write(text)
+            await desk.ready(reason)
+            await until(rests)
+            await desk.ready(reason)
+    assert len(runs) < 15
+
+
+async def test_a_key_of_string_data_goes_and_one_from_an_earlier_apply_is_named(desk) -> None:
+    owners = [owner_reference(desk.notes, await desk.write("ann bob"))]
+    earlier = {"metadata": {"ownerReferences": owners}, "stringData": {"bob": "made-up", "eve": "made-up"}}
+    await desk.client.apply(SECRETS, desk.key, earlier, field_manager="operator")
+    async with desk.running(store_words, owns=[SECRETS]):
+        await desk.ready()
+        await desk.write("ann")
+        await desk.ready()
+        [note] = await desk.events("FieldsLeft")
+    assert (await desk.child(SECRETS)).decode()["data"] == {"ann": "bWFkZS11cA==", "eve": "bWFkZS11cA=="}
+    assert note.endswith(": data.eve")
+
+
+def deployment(words):
+    container = {"name": "web", "image": "web", "env": [{"name": word, "value": "1"} for word in words.split()]}
+    template = {"metadata": {"labels": {"app": "memo"}}, "spec": {"containers": [container]}}
+    return {"spec": {"selector": {"matchLabels": {"app": "memo"}}, "template": template}}
+
+
+async def test_what_an_earlier_operator_set_is_named_but_no_default_and_nothing_of_a_user(desk) -> None:
+    async def deploy(note, context):
+        await context.apply(DEPLOYMENTS, deployment(note.spec.text))
+
+    metadata = {**desk.key._asdict(), "ownerReferences": [owner_reference(desk.notes, await desk.write("ann bob"))]}
+    await desk.client.create(DEPLOYMENTS, {"metadata": metadata, **deployment("ann bob")}, field_manager="earlier")
+    await desk.client.patch(DEPLOYMENTS, desk.key, merge_patch({"metadata": {"labels": {"team": "post"}}}))
+    async with desk.running(deploy, owns=[DEPLOYMENTS]):
+        await desk.ready()
+        await desk.write("ann")
+        await desk.ready()
+        [note] = await desk.events("FieldsLeft")
+    assert note.endswith(": spec.template.spec.containers[name=web].env[name=bob]")
+
+
+@pytest.mark.parametrize("desk", ["without subresources"], indirect=True)
+async def test_a_status_that_cannot_be_stored_is_reported(desk) -> None:
+    def measure(note, context):
+        return NoteStatus(text_length=len(note.spec.text))
+
+    async with desk.running(measure):
+        [note] = await desk.events("StatusNotWritten")
+    assert desk.notes.qualified in note
+
+
+@pytest.mark.parametrize("adopt", [[SECRETS], []], ids=["by the declaration", "by the advice"])
+async def test_an_orphan_is_adopted_with_its_data(desk, adopt) -> None:
+    orphan = await desk.client.create(SECRETS, {"metadata": desk.key._asdict(), "data": {"kept": "MQ=="}})
+    async with desk.running(store_words, owns=[SECRETS], adopt=adopt):
+        if adopt:
+            await desk.events("Adopted")
+        else:
+            *command, patch = shlex.split((await desk.ready("ReconcileFailed")).partition("kubectl ")[2])
+            assert command == ["patch", "secrets", "memo", "-n", desk.key.namespace, "--type", "merge", "-p"]
+            await desk.client.patch(SECRETS, desk.key, merge_patch(json.loads(patch)))
+        await desk.ready()
+    child = await desk.child(SECRETS)
+    assert (child.head.uid, child.head.controller.name) == (orphan.head.uid, "memo")
+    assert child.decode()["data"].keys() == {"kept", "ann", "bob"}
+
+
+@pytest.mark.parametrize("controlled_by", ["its predecessor", "another object"])
+async def test_a_child_with_a_controller_is_adopted_only_from_a_predecessor(desk, controlled_by) -> None:
+    other = await desk.client.create(CONFIG_MAPS, {"metadata": desk.key._asdict()})
+    owners = [owner_reference(CONFIG_MAPS, other, controller=controlled_by == "another object")]
+    if controlled_by == "its predecessor":
+        owners.append(owner_reference(desk.notes, await desk.write("ann bob")) | {"uid": "before-the-restore"})
+    found = await desk.client.create(SECRETS, {"metadata": {**desk.key._asdict(), "ownerReferences": owners}})
+    async with desk.running(store_words, owns=[SECRETS], adopt=[SECRETS]):
+        if controlled_by == "its predecessor":
+            await desk.ready()
+            assert sorted(each.kind for each in (await desk.child(SECRETS)).head.owners) == ["ConfigMap", "Note"]
+        else:
+            assert "ConfigMap memo" in await desk.ready("ReconcileFailed")
+            assert (await desk.child(SECRETS)).head.version == found.head.version
