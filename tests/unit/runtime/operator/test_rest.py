@@ -46,13 +46,13 @@ async def replace_child(context, number):
     await context.create(CONFIG_MAPS, {"metadata": {"generateName": "a-"}})
 
 
-async def assert_slowed(cluster, runs, written, keys=1):
+async def assert_slowed(cluster, runs, written, early=45, late=10):
     await asyncio.sleep(30)
-    assert len(runs) < 45 * keys
+    assert len(runs) < early
     await asyncio.sleep(3600)
     runs.clear()
     await asyncio.sleep(1200)
-    assert 0 < len(runs) <= 10 * keys
+    assert 0 < len(runs) <= late
     assert any(written in note for note in await event_notes(cluster.client, "HotLoop"))
 
 
@@ -77,7 +77,8 @@ async def test_two_objects_that_wake_each_other_are_slowed(cluster) -> None:
     runs = []
     await cluster.client.apply(NOTES, B, {"spec": {}})
     async with cluster.manager(counted(runs, read_the_other)):
-        await assert_slowed(cluster, runs, "data.run", keys=2)
+        # Both may begin a chain, and each of the two objects has its prompt runs in each chain.
+        await assert_slowed(cluster, runs, "data.run", early=130, late=20)
 
 
 async def test_a_fight_between_two_programs_is_slowed(cluster) -> None:
@@ -88,7 +89,7 @@ async def test_a_fight_between_two_programs_is_slowed(cluster) -> None:
         return NoteStatus(phase="Ours")
 
     async with cluster.manager(counted(runs, ours)), cluster.manager(other, name="other"):
-        await assert_slowed(cluster, runs, "status.phase", keys=2)
+        await assert_slowed(cluster, runs, "status.phase", early=90, late=20)
 
 
 async def test_a_controller_without_a_declaration_is_slowed_too(cluster) -> None:
