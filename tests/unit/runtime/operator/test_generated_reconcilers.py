@@ -52,6 +52,8 @@ class Reconciler:
             Step(action, rng.choice(CONDITIONS), rng.choice(CHILDREN), rng.choice(["text", "time", "count"]))
             for action in rng.choices(list(ACTIONS), list(ACTIONS.values()), k=rng.randint(2, 7))
         ]
+        # So that most reconcilers have a child to lose.
+        self.steps.insert(0, Step("apply", "before the edit", rng.choice(CHILDREN), "text"))
         self.interval = rng.choice([None, INTERVAL])
         self.status = rng.choice(["text", "time", "count"])
         self.runs = []
