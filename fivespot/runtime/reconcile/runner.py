@@ -153,6 +153,9 @@ class ReconcileRunner:
             at_least=asked,
             unreached=all(isinstance(leaf, ConnectError) for leaf in leaves),
         )
+        if math.isfinite(due := self._queue.due(key)):
+            # The run may have asked for an earlier one.
+            wait = min(wait, max(0.0, due - self._clock.monotonic()))
         # A lost race is routine; an error of the API is a warning; anything else is a bug.
         if all(isinstance(leaf, (ConflictError, StaleReadError, NotLeaderError)) for leaf in leaves):
             level = "info"
