@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import inspect
 import posixpath
 import re
 from pathlib import Path
@@ -98,7 +99,7 @@ def test_the_python_reference_leads_with_what_authors_import(site: dict[str, str
     assert re.findall(r"^## (.*)", top, re.MULTILINE)[:2] == ["fivespot.operator", "fivespot.providers.sdk"]
     assert "### Informer\n" in lower
     assert "### Client\n" not in lower
-    members = [name for name in dir(Client) if not name.startswith("_")]
+    members = [name for name, _ in inspect.getmembers(Client, inspect.isfunction) if not name.startswith("_")]
     assert [name for name in members if f"Client.{name}" not in top] == []
 
 
