@@ -58,9 +58,8 @@ def controller_for(
 
     :param model: anything that ``Object.read`` takes. An object that does not fit waits for its next change.
     :param reconcile: called for objects that exist and are not being deleted; None leaves the status as it is.
-    :param owns: kinds whose changes run their controlling owner.
-    :param reads: further kinds that the context can read. A kind here or in ``owns`` that is not installed has no
-        objects until it is.
+    :param owns: kinds whose changes run their controlling owner. One that is not installed has no objects until it is.
+    :param reads: further kinds that the context can read. The controller waits until they are installed.
     :param finalizer: added before the first ``reconcile``.
     :param finalize: called instead of ``reconcile`` once the object is being deleted or fails ``when``. The finalizer
         is removed when it returns, unless it sets ``requeue_after``.
@@ -117,22 +116,25 @@ def controller_for(
         shared.controller = controller
         if lifespan is not None:
             controller._run_within(with_client(lifespan, context.client), partial(setattr, shared, "state"))
-        _add_sources(controller, shared)
+        _add_sources(controller, shared, reads)
         return controller
 
     # OwnerReferencesPermissionEnforcement lets only those change an object's owners who may delete it.
     return with_rules(build, resource, owns=owns, reads=reads, finalizes=bool(finalizer), deletes=[*prune, *adopt])
 
 
-def _add_sources(controller: Controller, shared: Shared) -> None:
+def _add_sources(controller: Controller, shared: Shared, reads: Sequence[Resource]) -> None:
     foreign = not_written_by(controller.name)
     controller.watches(shared.objects, predicate=foreign)
-    sources = [controller.owns(informer, predicate=foreign) for informer in shared.owned.values()]
+    children = {resource: controller.owns(informer, predicate=foreign) for resource, informer in shared.owned.items()}
     for resource, for_lists in shared.readable.items():
         for_names = shared.readable_by_name[resource]
         dependents = partial(shared.dependents, resource.group_kind)
         # Without the predicate, because one object may read what the run of another has written.
-        sources.append(controller.watches(for_lists, partial(dependents, by_name=for_names is for_lists, by_list=True)))
+        listed = controller.watches(for_lists, partial(dependents, by_name=for_names is for_lists, by_list=True))
         if for_names is not for_lists:
-            sources.append(controller.watches(for_names, partial(dependents, by_name=True, by_list=False)))
-    controller._sources.excuse_while_not_served(sources)
+            controller.watches(for_names, partial(dependents, by_name=True, by_list=False))
+        # A restore may bring a kind in `reads` late. A run that found none of its objects would prune the children
+        # that were made from them, so such a kind is waited for.
+        if resource not in reads:
+            controller._sources.excuse_while_not_served([children[resource], listed])

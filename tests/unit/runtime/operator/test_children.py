@@ -235,9 +235,8 @@ async def test_a_users_object_of_a_selected_kind_is_found_by_name_if_the_kind_is
             assert (status["phase"], status["textLength"]) == (tone, 1)
 
 
-@pytest.mark.parametrize("parameter", ["owns", "reads"])
 @pytest.mark.parametrize("resets", [0, 6], ids=["at once", "after another error"])
-async def test_a_kind_that_is_not_installed_has_no_objects_until_it_is(cluster, parameter, resets) -> None:
+async def test_an_owned_kind_that_is_not_installed_has_no_objects_until_it_is(cluster, resets) -> None:
     memos = Resource("optional.example.com", "v1", "memos", "Memo")
     if resets:
         cluster.faults.add(Rule(Reset(), resource="memos", times=resets))
@@ -245,7 +244,7 @@ async def test_a_kind_that_is_not_installed_has_no_objects_until_it_is(cluster, 
     def count(note, context):
         return NoteStatus(text_length=len(context.list(memos)))
 
-    async with cluster.manager(controller_for(NOTES, Note, count, **{parameter: [memos]}), strict=True) as running:
+    async with cluster.manager(controller_for(NOTES, Note, count, owns=[memos]), strict=True) as running:
         assert (await status_in(cluster, 200))["textLength"] == 0
         assert running.manager.health.ready().ok
         await cluster.install(crd(group=memos.group, kind="Memo", plural="memos", versions=[CrdVersion("v1", Note)]))
@@ -262,3 +261,21 @@ async def test_an_owner_that_is_deleted_during_its_run_adopts_nothing(cluster) -
     async with cluster.manager(controller_for(NOTES, Note, reconcile, owns=[CONFIG_MAPS], adopt=[CONFIG_MAPS])):
         await asyncio.sleep(30)
     assert (await cluster.client.get(CONFIG_MAPS, A)).head.version == orphan.head.version
+
+
+@pytest.mark.parametrize("owned_too", [False, True])
+async def test_nothing_is_pruned_while_a_kind_that_is_read_is_not_installed(cluster, owned_too) -> None:
+    memos = Resource("optional.example.com", "v1", "memos", "Memo")
+
+    async def each_memo(note, context):
+        for memo in context.list(memos):
+            await context.apply(CONFIG_MAPS, {"metadata": {"name": memo.head.name}})
+
+    async with cluster.manager(controller_for(NOTES, Note, each_word, owns=[CONFIG_MAPS], prune=[CONFIG_MAPS])):
+        assert await names(cluster) == {"one"}
+    owns = [CONFIG_MAPS, memos] if owned_too else [CONFIG_MAPS]
+    declared = controller_for(NOTES, Note, each_memo, owns=owns, reads=[memos], prune=[CONFIG_MAPS])
+    async with cluster.manager(declared, strict=True) as running:
+        await asyncio.sleep(200)
+        assert await names(cluster) == {"one"}
+        assert memos.qualified in running.manager.health.ready().text()
