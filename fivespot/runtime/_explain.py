@@ -4,7 +4,9 @@ from __future__ import annotations
 
 from typing import Any, Final
 
+from fivespot.runtime._redaction import redact
 from fivespot.runtime.errors import FivespotError, ProtocolError
+from fivespot.runtime.objects import Condition, replace
 from fivespot.runtime.telemetry.logs import error_text
 
 _LONGEST: Final = 1000
@@ -23,6 +25,13 @@ def explain(error: BaseException, *expected: type[Exception]) -> str:
         # Its own text has several lines, and quotes the input.
         problems = cause.errors()
         text = "; ".join(f"{'.'.join(map(str, each['loc']))}: {each['msg']}".removeprefix(": ") for each in problems)
+        text = redact(text)
     else:
         text = error_text(error)
     return " ".join(text.split())[:_LONGEST]
+
+
+def redact_condition(condition: Condition) -> Condition:
+    """Return a user's condition without credentials: its message may quote an error that the function caught."""
+    message = redact(condition.message, failure=condition.status != "True")
+    return condition if message == condition.message else replace(condition, message=message)

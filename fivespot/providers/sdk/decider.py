@@ -14,8 +14,10 @@ from pydantic import BaseModel
 
 from fivespot.api import validate
 from fivespot.runtime import Condition
+from fivespot.runtime._explain import redact_condition
+from fivespot.runtime._redaction import redact
 from fivespot.runtime.telemetry import EventNote
-from fivespot.runtime.telemetry.logs import traceback_text
+from fivespot.runtime.telemetry.logs import error_text, traceback_text
 
 from .almanac import Almanac
 from .context import Context
@@ -86,10 +88,10 @@ class Decider(Generic[Spec]):
             advice = tuple(map(str, self._provider.advise(rule)))
             almanac = self._provider.almanac(rule) if self._provider.almanac else None
         except ValueError as error:
-            return PreparedSpec(uid, generation, failure=DecisionFailure(INVALID_SPEC, str(error)))
+            return PreparedSpec(uid, generation, failure=DecisionFailure(INVALID_SPEC, error_text(error)))
         except _ERRORS as error:
             _log.error("a spec could not be prepared", kind=self._provider.kind, exception=traceback_text(error))
-            return PreparedSpec(uid, generation, failure=_failed("reading the spec", error))
+            return PreparedSpec(uid, generation, failure=failure_of("reading the spec", error))
         return PreparedSpec(uid, generation, rule, overrides, advice=advice, almanac=almanac)
 
     async def decide(
@@ -116,7 +118,7 @@ class Decider(Generic[Spec]):
             task = asyncio.current_task()
             if isinstance(error, asyncio.CancelledError) and task is not None and task.cancelling():
                 raise
-            return _timed_out(self._provider.timeout) if limit.expired() else _failed("the decision", error)
+            return _timed_out(self._provider.timeout) if limit.expired() else failure_of("the decision", error)
         # Without an instant of its own it may change with any answer.
         return verdict if verdict.until is not None else replace(verdict, foreseen=False)
 
@@ -168,7 +170,7 @@ class Decider(Generic[Spec]):
             found = self._call(prepared, at, context)
             return _checked((yield from found) if self._provider.pauses else found, at)
         except _ERRORS as error:
-            return _failed("the decision", error)
+            return failure_of("the decision", error)
 
     def rule(
         self,
@@ -196,7 +198,7 @@ class Decider(Generic[Spec]):
                 if base.rule is not None and (later := base.rule(at)) is not None:
                     return _checked(later, at)
             except _ERRORS as error:
-                _log.debug("no verdict at another instant", kind=provider.kind, at=str(at), error=str(error))
+                _log.debug("no verdict at another instant", kind=provider.kind, at=str(at), error=error_text(error))
             if base.until is None or at < base.until:
                 return base
             return Verdict(not base.active, foreseen=False)
@@ -230,6 +232,9 @@ def _checked(verdict: object, at: datetime) -> Verdict:
     _require(Condition, "conditions", verdict.conditions)
     # Whatever fails only when the status is written would leave an earlier verdict in it, with Ready True.
     msgspec.json.encode((verdict.reason, verdict.message, verdict.conditions, dict(verdict.status or ())))
+    message = redact(verdict.message, failure=False)
+    if message != verdict.message or verdict.conditions:
+        verdict = replace(verdict, message=message, conditions=tuple(map(redact_condition, verdict.conditions)))
     # This decision is the one that was asked for; otherwise it would be repeated without a pause.
     return replace(verdict, again=None) if verdict.again is not None and verdict.again <= at else verdict
 
@@ -244,16 +249,17 @@ def _timed_out(seconds: float) -> DecisionFailure:
     return DecisionFailure(DECISION_TIMED_OUT, f"the decision took longer than {seconds:g} s")
 
 
-def _failed(what: str, error: BaseException) -> DecisionFailure:
+def failure_of(what: str, error: BaseException) -> DecisionFailure:
+    """Describe an error of the provider's code for the status, without credentials."""
     while isinstance(error, BaseExceptionGroup):
         # A task group wraps the errors of its tasks, of which the first has cancelled the others.
         error = error.exceptions[0]
     if isinstance(error, NoVerdict):
-        message = _encodable(error.message)
+        message = _encodable(redact(error.message))
         return DecisionFailure(
             error.reason, message, error.ready, error.patience, error.retry, error.status, error.doubt
         )
-    return DecisionFailure(DECISION_FAILED, _encodable(f"{what} failed: {type(error).__name__}: {error}"))
+    return DecisionFailure(DECISION_FAILED, _encodable(f"{what} failed: {type(error).__name__}: {error_text(error)}"))
 
 
 def _encodable(text: str) -> str:

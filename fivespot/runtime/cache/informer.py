@@ -6,6 +6,7 @@ import threading
 from collections.abc import Callable, Sequence
 from typing import Final, TypeVar
 
+from fivespot.runtime._redaction import note_secrets
 from fivespot.runtime.objects import Key, Object, Resource
 
 from .index import IndexFunction
@@ -63,6 +64,7 @@ class Informer:
         self, resource: Resource, parts: Sequence[SharedInformer], release: Callable[[SharedInformer], None]
     ) -> None:
         self.resource = resource
+        self._holds_secrets = resource.plural == "secrets"
         self._parts = tuple(parts)
         self._release = release
         self._synced = False
@@ -140,6 +142,8 @@ class Informer:
         for part in self._parts:
             obj = part.store.get(key)
             if obj is not None:
+                if self._holds_secrets:
+                    note_secrets([obj])
                 return obj
         return None
 
@@ -149,7 +153,10 @@ class Informer:
 
     def list(self, namespace: str | None = None) -> list[Object]:
         """Return all objects, or those of one namespace (from an index that is built when first asked for)."""
-        return [obj for part in self._parts for obj in part.store.list(namespace or None)]
+        found = [obj for part in self._parts for obj in part.store.list(namespace or None)]
+        if self._holds_secrets:
+            note_secrets(found)
+        return found
 
     def count(self, namespace: str) -> int:
         """Return the number of objects in a namespace, without listing them."""
@@ -177,7 +184,10 @@ class Informer:
 
         :raises KeyError: no such index.
         """
-        return [obj for part in self._parts for obj in part.store.by_index(name, value)]
+        found = [obj for part in self._parts for obj in part.store.by_index(name, value)]
+        if self._holds_secrets:
+            note_secrets(found)
+        return found
 
     def keys_by_index(self, name: str, value: str) -> Keys:
         """Return the keys of the objects found under a value.

@@ -12,6 +12,7 @@ from urllib.parse import parse_qsl, urlsplit
 import msgspec
 
 from fivespot._deprecated import renamed
+from fivespot.runtime._redaction import note_secrets
 from fivespot.runtime.clock import Clock, Random, SystemClock, system_random
 from fivespot.runtime.errors import NotFoundError
 from fivespot.runtime.objects import Head, Key, Object, Patch, Resource, Write, current_writer, merge_diff, merge_patch
@@ -501,6 +502,8 @@ class Client(Reader):
             if tracked is not None:
                 tracked.end()
         obj = decode_object(response.body, request.description, dry_run=dry_run)
+        if resource.plural == "secrets":
+            note_secrets([obj])
         if not dry_run and (subresource in {"", "status"} or is_kind(obj, resource)):
             before, after = write.demanded, obj.head.version
             if before is not None and before != after and run is not None:

@@ -5,6 +5,7 @@ from __future__ import annotations
 import builtins
 from typing import Final
 
+from fivespot.runtime._redaction import note_secrets
 from fivespot.runtime.errors import DeadlineError, GoneError, ProtocolError, TransportError
 from fivespot.runtime.objects import EVERYTHING, Key, Object, Resource, Selector
 
@@ -43,7 +44,10 @@ class Reader:
         """
         request = get_request(resource, key, self._request_limits, metadata_only=metadata_only, subresource=subresource)
         response = await self._sender.send(request, Repeat.ALWAYS)
-        return decode_object(response.body, request.description, read=True)
+        obj = decode_object(response.body, request.description, read=True)
+        if resource.plural == "secrets":
+            note_secrets([obj])
+        return obj
 
     async def list(
         self,
@@ -170,6 +174,8 @@ class Reader:
             page = decode_page(response.body, request.description)
             objects.extend(parse_read(bytes(memoryview(item))) for item in page.items)
             if not page.continue_token:
+                if resource.plural == "secrets":
+                    note_secrets(objects)
                 return objects
             if page.continue_token == token:
                 raise ProtocolError(f"{request.description}: the server returned the same continue token twice")

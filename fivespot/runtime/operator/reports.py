@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, Any, Final, TypeVar, get_args
 
 import msgspec
 
-from fivespot.runtime._explain import MisuseError, explain
+from fivespot.runtime._explain import MisuseError, explain, redact_condition
 from fivespot.runtime.errors import ProtocolError
 from fivespot.runtime.objects import Condition, Object, set_conditions
 from fivespot.runtime.objects.conditions import StoredCondition
@@ -130,7 +130,8 @@ def stated_ready(status: Status | None) -> Condition | None:
 
 def _stated_conditions(status: Status | None) -> list[Condition]:
     # Conditions that were read are no statement of this run.
-    return [each for each in status.conditions if not isinstance(each, StoredCondition)] if status else []
+    conditions = status.conditions if status else ()
+    return [redact_condition(each) for each in conditions if not isinstance(each, StoredCondition)]
 
 
 def next_status(

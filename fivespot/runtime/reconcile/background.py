@@ -14,6 +14,7 @@ from typing import Final
 import msgspec
 import structlog
 
+from fivespot.runtime._redaction import SecretsRead, secrets_read
 from fivespot.runtime.backoff import Backoff
 from fivespot.runtime.cache import Informer
 from fivespot.runtime.clock import Clock, Random
@@ -178,6 +179,7 @@ class Background:
         failures = 0
         while True:
             began = self.clock.monotonic()
+            secrets_read.set(SecretsRead())
             try:
                 await work()
                 if may_end:

@@ -9,6 +9,7 @@ from typing import Protocol
 
 import structlog
 
+from fivespot.runtime._redaction import SecretsRead, secrets_read
 from fivespot.runtime.clock import Clock, Random
 from fivespot.runtime.errors import (
     ApiError,
@@ -86,6 +87,7 @@ class ReconcileRunner:
         # Bound to the worker's context until its next run; tasks that the run starts inherit it.
         run_id = new_reconcile_id(self._rng)
         reconcile_id.set(run_id)
+        secrets_read.set(SecretsRead())
         structlog.contextvars.bind_contextvars(namespace=key.namespace, name=key.name, reconcile_id=run_id)
         if self._measure is not None:
             # The metrics of a manager that serves endpoints time a run themselves.

@@ -10,6 +10,7 @@ from typing import Any, Final, Protocol
 import structlog
 
 from fivespot._deprecated import renamed
+from fivespot.runtime._redaction import redact
 from fivespot.runtime.backoff import Backoff
 from fivespot.runtime.clock import Clock, Random
 from fivespot.runtime.errors import (
@@ -129,6 +130,7 @@ class EventRecorder:
         now, at = self._clock.now(), self._clock.monotonic()
         self._in_a_row = self._in_a_row + 1 if at < self._quiet_from else 1
         self._quiet_from = at + _QUIET
+        message = redact(message, failure=type == "Warning")
         fresh = Fresh(regarding, type, reason, message, action, once, controller, limited)
         outcome = self._correlator.seen(fresh, at, now, self._unique)
         if self._client is None:

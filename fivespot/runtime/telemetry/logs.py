@@ -17,6 +17,7 @@ from typing import Any, BinaryIO, Literal
 import msgspec
 import structlog
 
+from fivespot.runtime._redaction import HIDDEN, redact
 from fivespot.runtime.clock import SystemClock
 from fivespot.runtime.objects import rfc3339_micro
 
@@ -29,7 +30,8 @@ _SECRET_VALUE = re.compile(r"(?i)\b(bearer|basic)\s+[A-Za-z0-9._~+/=-]{6,}")
 _OBJECT_BODY = frozenset(
     {"spec", "bootstrapSpec", "infrastructureSpec", "bootstrap_spec", "infrastructure_spec", "body"}
 )
-_HIDDEN = "(hidden)"
+_IDENTITY = frozenset({"time", "level", "logger", "controller", "kind", "namespace", "name", "object", "reconcile_id"})
+"""Fields by which lines are found. They stay when a Secret has the same value, as a token's has its namespace."""
 _DEPTH = 4
 """Depth to which nested values are searched for credentials."""
 
@@ -109,18 +111,18 @@ class ClientLogger:
 
 
 def traceback_text(error: BaseException) -> str:
-    """The traceback as text, for the ``exception`` field of a record.
+    """The traceback as text without credentials, for the ``exception`` field of a record.
 
     Records of the runtime carry this instead of ``exc_info``: structlog's default renderer prints local variables where
     ``rich`` is installed, and credentials are among them.
     """
-    return "".join(traceback.format_exception(error)).rstrip()
+    return redact("".join(traceback.format_exception(error)).rstrip())
 
 
 def error_text(error: BaseException) -> str:
-    """The message of an error of user code, whose ``__str__`` may fail too."""
+    """The message of an error of user code, without credentials. Its ``__str__`` may fail too."""
     try:
-        return str(error)
+        return redact(str(error))
     except Exception:
         return "(str() of the error failed)"
 
@@ -154,8 +156,11 @@ class LogLimiter:
 
 def hide_credentials(logger: object, method: str, event: MutableMapping[str, Any]) -> MutableMapping[str, Any]:
     """Redact values whose name or form suggests a credential, and bodies of objects (a structlog processor)."""
+    failure = method not in {"debug", "info"}
     for name, value in event.items():
-        event[name] = _HIDDEN if _hides(name) else _without_credentials(value, _DEPTH)
+        if name in _IDENTITY and type(value) is str and " " not in value and "://" not in value:
+            continue
+        event[name] = HIDDEN if _hides(name) else _without_credentials(value, _DEPTH, failure or name == "error")
     return event
 
 
@@ -214,16 +219,22 @@ def _hides(name: Hashable) -> bool:
     return isinstance(name, str) and (name in _OBJECT_BODY or _SECRET_KEY.search(name) is not None)
 
 
-def _without_credentials(value: Any, depth: int) -> Any:
+def _without_credentials(value: Any, depth: int, failure: bool) -> Any:
     if isinstance(value, str):
+        value = redact(value, failure=failure)
         # Nearly every value has neither word, which is much faster to find out without the expression.
         folded = value.casefold()
-        return _SECRET_VALUE.sub(rf"\1 {_HIDDEN}", value) if "bearer" in folded or "basic" in folded else value
+        return _SECRET_VALUE.sub(rf"\1 {HIDDEN}", value) if "bearer" in folded or "basic" in folded else value
+    if value is None or isinstance(value, (int, float)):
+        return value
     if depth and isinstance(value, Mapping):
-        return {k: _HIDDEN if _hides(k) else _without_credentials(v, depth - 1) for k, v in value.items()}
+        return {k: HIDDEN if _hides(k) else _without_credentials(v, depth - 1, failure) for k, v in value.items()}
     if depth and isinstance(value, (list, tuple)):
-        return [_without_credentials(item, depth - 1) for item in value]
-    return value
+        return [_without_credentials(item, depth - 1, failure) for item in value]
+    # Any other object, such as an error or a URL, is rendered as text later.
+    text = _text_of(value)
+    redacted = redact(text, failure=failure or isinstance(value, BaseException))
+    return value if redacted == text else redacted
 
 
 class _Stamp:

@@ -16,6 +16,8 @@ from opentelemetry.trace.propagation.tracecontext import TraceContextTextMapProp
 
 from fivespot.runtime.errors import ApiError, FivespotError
 
+from .logs import error_text, traceback_text
+
 __all__ = ["OpenTelemetryTracer", "is_exported"]
 
 Value = str | int | float
@@ -101,10 +103,11 @@ class _Span:
         if not self._failed:
             kind = str(error.status) if isinstance(error, ApiError) else type(error).__name__
             self._span.set_attribute("error.type", kind)
-        self._span.set_status(StatusCode.ERROR, str(error)[:_WORDS])
+        self._span.set_status(StatusCode.ERROR, error_text(error)[:_WORDS])
         # The traceback of unexpected errors only; the others are described by their message.
         if isinstance(error, Exception) and not isinstance(error, FivespotError | TimeoutError):
-            self._span.record_exception(error)
+            redacted = {"exception.message": error_text(error), "exception.stacktrace": traceback_text(error)}
+            self._span.record_exception(error, redacted)
 
 
 def _run(attributes: Mapping[str, Value]) -> tuple[str, dict[str, Value]]:

@@ -10,6 +10,7 @@ from typing import Any, Final, TypeVar
 import structlog
 
 from fivespot.runtime._explain import explain
+from fivespot.runtime._redaction import SecretsRead, secrets_read
 from fivespot.runtime.errors import ApiError, ProtocolError, TerminalError
 from fivespot.runtime.objects import Head, Object
 from fivespot.runtime.objects.object import read_view
@@ -33,6 +34,7 @@ def read(raw: bytes, model: type[T], name: str) -> T:
 
 async def call(function: Callable[..., Any], *arguments: object, seconds: float | None = None) -> Any:
     """Call a function, or a coroutine function with a time limit."""
+    secrets_read.set(SecretsRead())
     result = function(*arguments)
     if result is None or not inspect.isawaitable(result):
         return result
