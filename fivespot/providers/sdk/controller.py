@@ -147,8 +147,17 @@ class _ProviderController(Controller):
     async def run(self) -> None:
         loaded = self._loaded
         if loaded is not None and loaded.lifespan is not None:
-            self._run_within(loaded.lifespan, partial(setattr, loaded, "state"))
+            from fivespot.runtime.reconcile.lifespan import with_client  # noqa: PLC0415 - few providers need it
+
+            # Schedules that nobody reconciles stay open and Ready. So while the lifespan fails, a term runs without the
+            # poller and without decisions, reports the failure and applies overrides.
+            lifespan = with_client(loaded.lifespan, self._manager_context.client)
+            self._run_within(lifespan, partial(setattr, loaded, "state"), fallback=super()._run_term)
+            loaded.lifespan_error = self._lifespan_error
         await super().run()
+
+    def _lifespan_error(self) -> BaseException | None:
+        return self._lifespan.error if self._lifespan is not None else None
 
     async def _run_term(self) -> None:
         async with asyncio.TaskGroup() as group:

@@ -5,7 +5,6 @@ from __future__ import annotations
 import inspect
 import re
 from collections.abc import Awaitable, Callable, Generator, Iterable
-from contextlib import AbstractAsyncContextManager
 from dataclasses import KW_ONLY, dataclass, field
 from datetime import datetime
 from typing import TYPE_CHECKING, Any, Final, Generic, TypeVar
@@ -25,6 +24,7 @@ from .verdict import Verdict
 
 if TYPE_CHECKING:
     from fivespot.runtime import ManagerContext
+    from fivespot.runtime.reconcile.lifespan import AnyLifespan
 
 
 _WORD: Final = re.compile(r"[A-Z]+(?![a-z])|[A-Z][a-z0-9]*|[0-9]+")
@@ -118,7 +118,8 @@ class Provider(Generic[Spec]):
         that has an object decided again. For sources whose answers many objects share.
     :param lifespan: returns an async context manager, such as ``aiohttp.ClientSession``, which is entered before the
         first decision of a term as leader and left after the last. Decisions find its value in ``context.state``.
-        If it fails, it is entered again after a back-off.
+        If it requires an argument, it gets the manager's ``Client``. If it fails, it is entered again after a back-off,
+        and the schedules are not Ready meanwhile.
     :param poll: seconds after which to decide again although no change is known; None for never. By
         default 60 for an ``async`` decide, else never.
     :param timeout: seconds that one ``async`` decision may take.
@@ -147,7 +148,7 @@ class Provider(Generic[Spec]):
     overrides: bool = True
     reads: tuple[Readable, ...] = ()
     poller: Callable[[ManagerContext, Callable[[Key], None]], Poller] | None = None
-    lifespan: Callable[[], AbstractAsyncContextManager[Any]] | None = None
+    lifespan: AnyLifespan | None = None
     poll: float | None = None
     timeout: float = 10.0
     workers: int = 0

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import zlib
 from collections.abc import Callable, Mapping
+from dataclasses import replace
 from datetime import datetime
 from typing import Any, Final, Generic, TypeVar
 
@@ -25,10 +26,11 @@ from fivespot.runtime.turn_budget import TurnBudget
 from fivespot.schedule.work import SliceOver, work_slice
 
 from .context import Context, NoDependencies
-from .decider import Decider, DecisionFailure, PreparedSpec
+from .decider import Decider, DecisionFailure, PreparedSpec, failure_of
 from .definition import Provider
 from .dependencies import Dependencies
 from .due_batch import DueBatch
+from .kept_close import NOTHING_KNOWN
 from .object_state import Decision, ObjectState
 from .override_spec import read_records
 from .overrides import OverrideOutcome, apply_overrides
@@ -78,6 +80,7 @@ class ProviderReconciler(Generic[Spec]):
         take_turn: Callable[[Key], bool] = lambda key: True,
     ) -> None:
         self.lifespan = provider.lifespan
+        self.lifespan_error: Callable[[], BaseException | None] | None = None
         self.state: Any = None
         self._take_turn = take_turn
         self._provider = provider
@@ -167,6 +170,10 @@ class ProviderReconciler(Generic[Spec]):
         self, key: Key, state: ObjectState, status: Mapping[str, Any], now: datetime
     ) -> tuple[Verdict | DecisionFailure, datetime]:
         """The verdict of the schedule itself, and the instant that it is for."""
+        if self.lifespan_error is not None and (error := self.lifespan_error()) is not None:
+            failure = replace(failure_of("the lifespan", error), doubt=NOTHING_KNOWN)
+            state.failed((failure.reason, failure.ready), self._clock.monotonic())
+            return failure, now
         if self._due is not None:
             await self._due.decide_due(now)
             decision, now = state.decision, self._clock.now()

@@ -156,7 +156,7 @@ class ScheduleReporter:
             records=outcome.records if outcome is not None else None,
         )
         close = None
-        if self._provider.reads_schedules and stored_active(status):
+        if (self._provider.reads_schedules or failure.doubt is not None) and stored_active(status):
             close = kept_close(status, failure.doubt or NOTHING_KNOWN, outcome.records if outcome else (), now)
         wanted = with_conditions(wanted, self._provider.conditions, close.conditions if close else (), now)
         wanted = {**wanted, "nextTransitionTime": close and rfc3339(close.time), **(failure.status or {})}

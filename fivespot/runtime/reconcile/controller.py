@@ -416,12 +416,17 @@ class Controller:
         return self._per_object
 
     def _run_within(
-        self, open_: Callable[[], AbstractAsyncContextManager[Any]], entered: Callable[[Any], None]
+        self,
+        open_: Callable[[], AbstractAsyncContextManager[Any]],
+        entered: Callable[[Any], None],
+        fallback: Callable[[], Coroutine[Any, Any, None]] | None = None,
     ) -> None:
         """For the ``lifespan`` of a declared controller or a provider."""
         from .lifespan import Lifespan  # noqa: PLC0415 - few controllers need it
 
-        self._lifespan = Lifespan(open_, entered, clock=self._clock, rng=self._rng, timeout=self._run_limit)
+        self._lifespan = Lifespan(
+            open_, entered, clock=self._clock, rng=self._rng, timeout=self._run_limit, fallback=fallback
+        )
         self._sources.other_failure = self._lifespan.failing_reason
 
     def _is_bug(self, error: BaseException) -> bool:
