@@ -13,9 +13,12 @@ definition, and :func:`run` makes it a program of its own.
 """
 
 from fivespot._deprecated import keep_old_names
-from fivespot.api import ApiModel
+from fivespot.api import ApiModel, Duration, duration_seconds
+from fivespot.api.types import ScheduleStatus
 from fivespot.contract import UNREADABLE_PATIENCE, CalendarEnd, Resolution, Resolved, Unreadable, Unresolved
-from fivespot.runtime.crd import Column
+from fivespot.runtime import Client, Condition, Key, Resource, Selector
+from fivespot.runtime.crd import Cel, Column
+from fivespot.runtime.resources import CONFIG_MAPS, SECRETS
 from fivespot.runtime.telemetry import EventNote
 
 from . import events
@@ -32,20 +35,27 @@ from .status import DECISION_FAILED, INVALID_SPEC, broken_status, decided_status
 from .verdict import NoVerdict, SpecError, Verdict
 
 __all__ = [
+    "CONFIG_MAPS",
     "DECISION_FAILED",
     "INVALID_SPEC",
     "OVERRIDDEN",
     "SCHEDULES",
+    "SECRETS",
     "UNREADABLE_PATIENCE",
     "Almanac",
     "ApiModel",
     "CalendarEnd",
+    "Cel",
+    "Client",
     "Column",
+    "Condition",
     "Context",
+    "Duration",
     "Dwell",
     "EventNote",
     "Index",
     "Instant",
+    "Key",
     "NoVerdict",
     "Override",
     "OverrideOutcome",
@@ -54,7 +64,10 @@ __all__ = [
     "Provider",
     "Resolution",
     "Resolved",
+    "Resource",
+    "ScheduleStatus",
     "Selection",
+    "Selector",
     "SpecError",
     "Unreadable",
     "Unresolved",
@@ -63,6 +76,7 @@ __all__ = [
     "broken_status",
     "build_controller",
     "decided_status",
+    "duration_seconds",
     "dwell",
     "hysteresis",
     "rbac_manifests",

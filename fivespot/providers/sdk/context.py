@@ -29,11 +29,13 @@ class Selection:
     """A part of a resource. To a decision, objects outside of it do not exist.
 
     :param namespaces: each is watched on its own, so a Role there is enough; None for all that the manager watches.
+    :param name: only the object of this name. The provider's roles then allow no other, which no selector achieves.
     """
 
     resource: Resource
     selector: Selector = EVERYTHING
     namespaces: tuple[str, ...] | None = None
+    name: str = ""
 
 
 Readable: TypeAlias = Schedules | Resource | Selection
@@ -136,13 +138,15 @@ class Context:
         """
         return self.reader.schedule(self.namespace, Reference(kind, name), field)
 
-    def get(self, resource: Resource, name: str) -> Mapping[str, Any] | None:
+    def get(self, resource: Resource, name: str, *, namespace: str = "") -> Mapping[str, Any] | None:
         """An object of the namespace, None when there is none. Treat it as read-only.
 
+        :param namespace: another one, such as the provider's own. Never take it from a spec, whose author may have no
+            rights there.
         :raises NoVerdict: objects of that resource cannot be read at present; do not catch it.
         :raises ValueError: the provider does not declare that it reads them.
         """
-        return self.reader.get(resource, Key(self.namespace, name))
+        return self.reader.get(resource, Key(namespace or self.namespace, name))
 
     def latest(self, request: Any) -> Any:
         """The latest answer of the provider's :class:`Poller`; the object is decided again at each new one.

@@ -8,13 +8,13 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from functools import partial
-from typing import Any, Final
+from typing import Any, Final, NamedTuple
 
 from fivespot.api.names import PROVIDER_GROUP
 from fivespot.contract import SCHEDULE_PROJECTION, UNREADABLE_PATIENCE, Reference, Resolution, resolve_schedule
 from fivespot.runtime import Cache, Change, ChangeType, GroupKind, Informer, Key, Object, Resource
 from fivespot.runtime.cache.dynamic_informers import DynamicInformers
-from fivespot.runtime.objects import KindState, KindUnknown
+from fivespot.runtime.objects import KindState, KindUnknown, Selector
 from fivespot.runtime.reconcile.dependency_index import Dependency, DependencyIndex
 
 from .context import SCHEDULES, DependencyReader, Index, NoDependencies, Poller, Readable, Schedules, Selection
@@ -24,6 +24,17 @@ UNREADABLE: Final = "Unreadable"
 """Reason of a Ready that is Unknown because an object that a decision reads cannot be read."""
 NAMESPACE_NOT_WATCHED: Final = "NamespaceNotWatched"
 """Reason of a Ready that is False because a decision reads a namespace that the manager is not started for."""
+
+
+class _Watch(NamedTuple):
+    """The informer of one selection in one namespace, or (None) in all."""
+
+    informer: Informer
+    namespace: str | None
+    name: str
+
+    def covers(self, namespace: str, name: str) -> bool:
+        return self.namespace in {None, namespace} and (not name or self.name in {"", name})
 
 
 class Dependencies:
@@ -47,7 +58,7 @@ class Dependencies:
         self._poller = poller
         self._index = DependencyIndex()
         self._indexes: set[Index] = set()
-        self._declared: dict[Resource, dict[str | None, Informer]] = {}
+        self._declared: dict[Resource, list[_Watch]] = {}
         self._reads_schedules = SCHEDULES in reads
         self._verdicts = DynamicInformers(
             partial(cache.informer, projection=SCHEDULE_PROJECTION), self._schedule_changed, self._kind_changed
@@ -63,7 +74,7 @@ class Dependencies:
     @property
     def loading(self) -> bool:
         """Whether a first list is under way that decisions may be waiting for."""
-        informers = [informer for parts in self._declared.values() for informer in parts.values()]
+        informers = [watch.informer for watches in self._declared.values() for watch in watches]
         informers += [*self._verdicts.informers(), *self._objects.informers()]
         return any(not informer.synced and informer.status.last_error is None for informer in informers)
 
@@ -104,19 +115,20 @@ class Dependencies:
     def get(self, dependent: Key, resource: Resource, key: Key) -> Mapping[str, Any] | None:
         """An object, read whole."""
         self._index.add(dependent, Dependency(resource.group_kind, key))
-        informer = self._informer(resource, key.namespace)
-        found = informer.get(key) if informer is not None else None
-        return found.decode() if found is not None else None
+        for informer in self._informers(resource, key.namespace, key.name):
+            if (found := informer.get(key)) is not None:
+                return found.decode()
+        return None
 
     def find(self, dependent: Key, index: Index, namespace: str, value: str) -> Sequence[Mapping[str, Any]]:
         """The objects of a namespace that an index has under a value."""
         self._indexes.add(index)
         self._index.add(dependent, Dependency(index.resource.group_kind, Key(namespace, value), index.name))
-        informer = self._informer(index.resource, namespace)
-        if informer is None:
-            return ()
-        informer.add_index(index.name, lambda change: [str(key) for key in _indexed(index, change.object)])
-        return [found.decode() for found in informer.by_index(index.name, str(Key(namespace, value)))]
+        found: dict[Key, Object] = {}
+        for informer in self._informers(index.resource, namespace):
+            informer.add_index(index.name, lambda change: [str(key) for key in _indexed(index, change.object)])
+            found |= {obj.key: obj for obj in informer.by_index(index.name, str(Key(namespace, value)))}
+        return [obj.decode() for obj in found.values()]
 
     def latest(self, dependent: Key, request: Any) -> Any:
         """The latest answer of the poller."""
@@ -126,32 +138,32 @@ class Dependencies:
         """Ignore changes of all other objects until the next decision."""
         self._index.narrow(dependent, keys)
 
-    def _informer(self, resource: Resource, namespace: str) -> Informer | None:
-        """Return the informer to read from; None where no object can exist.
+    def _informers(self, resource: Resource, namespace: str, name: str = "") -> list[Informer]:
+        """Return the informers that may have an object, or (without a name) any object of a namespace.
 
         :raises NoVerdict: the objects cannot be read.
         """
-        if self._namespaces is not None and namespace not in self._namespaces and "" not in self._namespaces:
+        watches = self._declared.get(resource, ())
+        watched = self._namespaces is None or namespace in self._namespaces or "" in self._namespaces
+        if not watched and not any(watch.namespace == namespace for watch in watches):
             why = f"the manager does not watch namespace {namespace}; an administrator can add it to --namespaces"
             raise NoVerdict(NAMESPACE_NOT_WATCHED, why)
         if resource in self._declared:
-            parts = self._declared[resource]
-            informer = parts.get(namespace, parts.get(None))
+            informers = [watch.informer for watch in watches if watch.covers(namespace, name)]
         elif self._reads_schedules and resource.group == PROVIDER_GROUP:
             state = self._cache.kinds.lookup(resource.group_kind)
             if isinstance(state, KindUnknown):
                 raise _unreadable(resource, state.why)
             if not (isinstance(state, KindState) and state.usable):
-                return None
-            informer = self._objects.open(resource.group_kind, state, resource.version).informer
+                return []
+            informers = [self._objects.open(resource.group_kind, state, resource.version).informer]
         else:
             raise ValueError(f"{resource} cannot be read: declare it in the provider's reads")
-        if informer is None:
-            return None
-        status = informer.status_in(namespace)
-        if not status.synced or status.error_since is not None:
-            raise _unreadable(resource, str(status.last_error or "not listed yet"))
-        return informer
+        for informer in informers:
+            status = informer.status_in(namespace)
+            if not status.synced or status.error_since is not None:
+                raise _unreadable(resource, str(status.last_error or "not listed yet"))
+        return informers
 
     # Changes -----------------------------------------------------------------------------------------------------
 
@@ -161,12 +173,17 @@ class Dependencies:
         def all_changed(*_: object) -> None:
             self._kind_changed(resource.group_kind)
 
-        parts = self._declared[resource] = {}
+        selector = selection.selector
+        if selection.name:
+            # A rule with resourceNames allows a list or a watch only if it has this field selector.
+            fields = filter(None, (selector.fields, f"metadata.name={selection.name}"))
+            selector = Selector(*selector.requirements, fields=",".join(fields))
+        watches = self._declared.setdefault(resource, [])
         for namespace in (None,) if selection.namespaces is None else selection.namespaces:
-            informer = self._cache.informer(resource, namespace=namespace, selector=selection.selector)
+            informer = self._cache.informer(resource, namespace=namespace, selector=selector)
             informer.on_status(all_changed)
             informer.subscribe(partial(self._object_changed, resource.group_kind), on_synced=all_changed)
-            parts[namespace] = informer
+            watches.append(_Watch(informer, namespace, selection.name))
 
     def _object_changed(self, group_kind: GroupKind, change: Change) -> None:
         affected = [Dependency(group_kind, change.key)]

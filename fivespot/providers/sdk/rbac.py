@@ -2,12 +2,12 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterable
 from typing import Any, Final
 
 from fivespot.api.names import PROVIDER_GROUP, SYSTEM_NAMESPACE
-from fivespot.runtime import Resource
 
-from .context import Selection
+from .context import Schedules, Selection
 from .definition import Provider
 
 Rule = dict[str, list[str]]
@@ -20,22 +20,20 @@ def rbac_rules(*providers: Provider[Any]) -> list[Rule]:
     """The rules that a ServiceAccount needs for these providers.
 
     They are meant for one ClusterRole, or for a Role in each namespace that is served (except for
-    CustomResourceDefinitions, which belong to no namespace). A selection that names its namespaces is left out: it
-    needs a Role in each of them.
+    CustomResourceDefinitions, which belong to no namespace). A selection that names its namespaces is left out:
+    :func:`rbac_manifests` has a Role in each of them.
     """
     rules: list[Rule] = []
     own = sorted({provider.plural for provider in providers})
     schedules = any(provider.reads_schedules for provider in providers)
     rules.append(_rule(PROVIDER_GROUP, ["*"] if schedules else own, _READ))
     rules.append(_rule(PROVIDER_GROUP, [f"{plural}/status" for plural in own], ("patch",)))
-    reads = [read for provider in providers for read in provider.reads]
-    others = {read for read in reads if isinstance(read, Resource)}
-    others |= {read.resource for read in reads if isinstance(read, Selection) and read.namespaces is None}
-    rules += [
-        _rule(resource.group, [resource.plural], _READ)
-        for resource in sorted(others, key=lambda resource: (resource.group, resource.plural))
-        if resource.group != PROVIDER_GROUP or not (schedules or resource.plural in own)
-    ]
+    rules += _read_rules(
+        each
+        for each in _selections(providers)
+        if each.namespaces is None
+        if each.resource.group != PROVIDER_GROUP or not (schedules or each.resource.plural in own)
+    )
     if schedules:
         # Which kinds of schedules are installed, in which versions.
         rules.append(_rule("apiextensions.k8s.io", ["customresourcedefinitions"], _READ))
@@ -57,12 +55,34 @@ def rbac_manifests(
         _rule("coordination.k8s.io", ["leases"], ("create",)),
         {**_rule("coordination.k8s.io", ["leases"], ("get", "update")), "resourceNames": [f"{name}-leader"]},
     ]
-    return [
+    # Under one name, an installation in a second namespace would take the bindings away from the first.
+    binding = name if namespace in {SYSTEM_NAMESPACE, subject["name"]} else f"{name}.{namespace}"
+    manifests = [
         {**_head("ClusterRole", name), "rules": rbac_rules(*providers)},
-        {**_head("ClusterRoleBinding", name), **_binding("ClusterRole", name, subject)},
+        {**_head("ClusterRoleBinding", binding), **_binding("ClusterRole", name, subject)},
         {**_head("Role", f"{name}-leader", namespace), "rules": lease},
         {**_head("RoleBinding", f"{name}-leader", namespace), **_binding("Role", f"{name}-leader", subject)},
     ]
+    selections = _selections(providers)
+    reader = f"{binding}-reader"
+    for selected in sorted({each for selection in selections for each in selection.namespaces or ()}):
+        rules = _read_rules(each for each in selections if selected in (each.namespaces or ()))
+        manifests.append({**_head("Role", reader, selected), "rules": rules})
+        manifests.append({**_head("RoleBinding", reader, selected), **_binding("Role", reader, subject)})
+    return manifests
+
+
+def _selections(providers: Iterable[Provider[Any]]) -> list[Selection]:
+    reads = [read for provider in providers for read in provider.reads if not isinstance(read, Schedules)]
+    return [read if isinstance(read, Selection) else Selection(read) for read in reads]
+
+
+def _read_rules(selections: Iterable[Selection]) -> list[Rule]:
+    rules = []
+    for group, plural, name in sorted({(each.resource.group, each.resource.plural, each.name) for each in selections}):
+        rule = _rule(group, [plural], _READ)
+        rules.append({**rule, "resourceNames": [name]} if name else rule)
+    return rules
 
 
 def _rule(group: str, resources: list[str], verbs: tuple[str, ...]) -> Rule:
