@@ -21,6 +21,7 @@ from fivespot.runtime import (
     merge_patch,
 )
 from fivespot.runtime.objects import replace, rfc3339
+from fivespot.runtime.resources import CONFIG_MAPS
 from fivespot.testing.conformance import ConformanceReport, RuleOutcome, Spec
 
 from .sample_provider import GROUP, Json, Toy
@@ -48,6 +49,35 @@ class NoStatusToy(Toy):
 
     async def reconcile(self, key: Key) -> Result:
         return Result()
+
+
+class SluggishToy(Toy):
+    """Follows an edit only after seven seconds."""
+
+    rules, words = ("prompt",), "active followed a change after"
+
+    def __init__(self, context: ManagerContext) -> None:
+        super().__init__(context)
+        self.due: dict[tuple[Key, int], float] = {}
+
+    async def reconcile(self, key: Key) -> Result:
+        obj = self.informer.get(key)
+        if obj is not None and obj.head.generation > 1:
+            now = self.clock.monotonic()
+            due = self.due.setdefault((key, obj.head.generation), now + 7)
+            if now < due:
+                return Result(requeue_after=due - now + 0.01)
+        return await super().reconcile(key)
+
+
+class NoteTakingToy(Toy):
+    """Keeps its state in a ConfigMap."""
+
+    rules, words = ("other-kinds",), "ConfigMap notes was written"
+
+    async def patch(self, key: Key, status: Mapping[str, Any]) -> None:
+        await self.client.apply(CONFIG_MAPS, Key(key.namespace, "notes"), {"data": {"seen": "yes"}})
+        await super().patch(key, status)
 
 
 class InvertedVerdictToy(Toy):

@@ -11,7 +11,7 @@ from fivespot.providers.sdk.status import stored_instant
 from fivespot.runtime import InvalidError, Key
 from fivespot.runtime.objects import rfc3339
 
-from .harness import Harness, InconclusiveError, NoVerdictError, ViolationError
+from .harness import NOT_CHECKED, Harness, InconclusiveError, NoVerdictError, ViolationError
 from .history import Observation
 from .subject import BoundarySpec
 
@@ -24,7 +24,7 @@ _FAR: Final = 30.0
 async def check_boundary(harness: Harness) -> str | None:
     boundaries = {True: harness.subject.boundary, False: harness.subject.opening}
     if not any(boundaries.values()):
-        raise InconclusiveError("no spec was given that ends within seconds")
+        raise InconclusiveError(f"{NOT_CHECKED}whether it closes and opens on time; add the samples soon and opening")
     # At the same time, and both to their end, so that a violation of either is reported.
     results = await asyncio.gather(
         *(
@@ -38,9 +38,12 @@ async def check_boundary(harness: Harness) -> str | None:
     errors = [result for result in results if isinstance(result, BaseException)]
     if errors:
         raise min(errors, key=lambda error: isinstance(error, InconclusiveError))
-    return "; ".join(str(each) for each in results if each) + (
-        "" if boundaries[False] else "; no spec was given that opens within seconds"
-    )
+    remarks = [str(each) for each in results if each]
+    if not boundaries[True]:
+        remarks.append(f"{NOT_CHECKED}whether it closes on time; add the sample soon")
+    if not boundaries[False]:
+        remarks.append(f"{NOT_CHECKED}whether it opens on time; add the sample opening")
+    return "; ".join(remarks)
 
 
 async def _before_boundary(
@@ -63,16 +66,26 @@ async def changes_at(harness: Harness, key: Key, ends: datetime, *, to: bool) ->
     return await harness.until(key, lambda seen: seen.active is to, ahead + harness.timing.settle) is not None
 
 
+def _require_on_time(harness: Harness, key: Key, ends: datetime, *, to: bool) -> float:
+    """Return the seconds from a boundary to the flip that was seen.
+
+    :raises ViolationError: they are too many.
+    """
+    first = next(seen for seen in harness.record(key).seen if seen.active is to)
+    late = (first.wall - ends).total_seconds()
+    if abs(late) > _LATE:
+        state = "active" if to else "inactive"
+        raise ViolationError(f"it became {state} {late:+.1f} s from {rfc3339(ends)}, by the local clock")
+    return late
+
+
 async def _follow_boundary(harness: Harness, boundary: BoundarySpec, active: bool) -> str:
     key, before, ends = await _before_boundary(harness, "boundary" if active else "opening", boundary, active)
     state = "inactive" if active else "active"
     announced = before.status.get("nextTransitionTime")
     if not await changes_at(harness, key, ends, to=not active):
         raise ViolationError(f"it did not become {state} at {rfc3339(ends)}; {harness.describe(key)}")
-    first = next(seen for seen in harness.record(key).seen if seen.active is (not active))
-    late = (first.wall - ends).total_seconds()
-    if abs(late) > _LATE:
-        raise ViolationError(f"it became {state} {late:+.1f} s from {rfc3339(ends)}, by the local clock")
+    late = _require_on_time(harness, key, ends, to=not active)
     if announced is None:
         return "the boundary was not announced in nextTransitionTime"
     instant = stored_instant(before.status, "nextTransitionTime")
@@ -94,6 +107,7 @@ async def _follow_edited_boundary(harness: Harness, boundary: BoundarySpec, acti
             raise ViolationError(
                 f"it missed the boundary at {rfc3339(ends)} that an edit of the spec gave it; {harness.describe(key)}"
             )
+        _require_on_time(harness, key, ends, to=not active)
     return ""
 
 

@@ -15,6 +15,7 @@ from fivespot.providers.sdk import Provider
 from fivespot.runtime import SystemClock, connect
 from fivespot.runtime.clock import ThreadOffload, system_random
 
+from .harness import NOT_CHECKED
 from .host import with_provider
 from .report import ConformanceReport, RuleOutcome
 from .rules import RULES
@@ -105,6 +106,11 @@ class ProviderConformance:
 
             return thread.submit(check_in_memory, cls.provider, conformance_subject, cls.timing, cls.skip).result()
 
+    @pytest.fixture(scope="class", autouse=True)
+    @classmethod
+    def _conformance_summary(cls, pytestconfig: pytest.Config, conformance_report: ConformanceReport) -> None:
+        pytestconfig.pluginmanager.register(_NotCheckedSummary(conformance_report))
+
     @pytest.mark.parametrize("rule", [rule.id for rule in RULES])
     def test_rule(self, rule: str, conformance_report: ConformanceReport) -> None:
         """The provider does not break this rule."""
@@ -113,3 +119,15 @@ class ProviderConformance:
             pytest.fail(result.message, pytrace=False)
         if result.outcome is RuleOutcome.SKIPPED:
             pytest.skip(result.seen)
+
+
+class _NotCheckedSummary:
+    """A pytest plugin that lists what a run could not check, since pytest shows nothing of a test that passed."""
+
+    def __init__(self, report: ConformanceReport) -> None:
+        self._report = report
+
+    def pytest_terminal_summary(self, terminalreporter: Any) -> None:
+        for result in self._report.results:
+            if unchecked := result.seen.partition(NOT_CHECKED)[2]:
+                terminalreporter.write_line(f"{self._report.kind}, rule {result.rule.id}: {NOT_CHECKED}{unchecked}")

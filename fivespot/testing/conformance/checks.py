@@ -13,7 +13,7 @@ from fivespot.runtime import InvalidError, Key, find_condition
 from fivespot.runtime.objects import rfc3339
 
 from .boundary_checks import changes_at, pending_boundary
-from .harness import FINALIZER, Harness, InconclusiveError, NoVerdictError, ViolationError
+from .harness import FINALIZER, NOT_CHECKED, Harness, InconclusiveError, NoVerdictError, ViolationError
 from .history import ObjectHistory, Observation, StatusWrite, brief
 
 _SECOND: Final = 1.1
@@ -73,10 +73,28 @@ async def check_flip(harness: Harness) -> None:
         await harness.require_verdict(key, active, f"after a change that makes it {state}")
 
 
+async def check_prompt(harness: Harness) -> str:
+    key = await harness.create("prompt", active=True)
+    await harness.verdict(key, True)
+    slowest = 0.0
+    for active in (False, True):
+        await harness.sleep(_SECOND)
+        await harness.edit(key, active=active)
+        changed_at = harness.clock.monotonic()
+        seen = await harness.verdict(key, active)
+        slowest = max(slowest, seen.at - changed_at)
+    remark = f"active followed a change after {slowest:.1f} s"
+    if harness.subject.flip is not None:
+        return f"{remark}; {NOT_CHECKED}whether that is soon enough for a source that is polled"
+    if slowest > harness.timing.settle / 2:
+        raise ViolationError(f"{remark}, more than half of the limit for a verdict")
+    return remark
+
+
 # -- writes --------------------------------------------------------------------------------------------------------
 
 
-async def check_steady(harness: Harness) -> None:
+async def check_steady(harness: Harness) -> str:
     keys = [await harness.create(f"steady-{str(active).lower()}", active=active) for active in (True, False)]
     for key, active in zip(keys, (True, False), strict=True):
         await harness.verdict(key, active)
@@ -90,6 +108,7 @@ async def check_steady(harness: Harness) -> None:
             f"{len(written)} writes to {len(keys)} objects in {harness.timing.steady:g} s in which nothing changed "
             f"({rate:.0f} a minute each); the last {_describe_write(written[-1])}"
         )
+    return f"{NOT_CHECKED}writes more than {harness.timing.steady:g} s apart; raise --steady or Timing.steady"
 
 
 async def check_write_loop(harness: Harness) -> None:

@@ -38,6 +38,9 @@ _QUIET, _QUIET_LIMIT = 0.3, 3.0
 
 _TRIES = 10
 
+NOT_CHECKED: Final = "not checked: "
+"""Begins the last part of a remark, which says what a rule that passed could not see."""
+
 
 class ViolationError(Exception):
     """A rule is broken; the text describes the observation."""

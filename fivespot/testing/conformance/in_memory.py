@@ -8,7 +8,7 @@ from contextlib import AsyncExitStack
 from dataclasses import replace
 from datetime import UTC, datetime
 from functools import partial
-from typing import Any
+from typing import Any, Final
 
 from fivespot.providers.sdk import Provider, build_controller
 from fivespot.testing.cluster import EmbeddedCluster
@@ -17,6 +17,9 @@ from fivespot.testing.virtual_time import run_virtual
 from .report import ConformanceReport
 from .runner import check_provider
 from .subject import Subject, Timing
+
+_VIRTUAL_TIMING: Final = Timing(steady=70.0, total=250.0)
+"""Waiting costs nothing in virtual time, so the default there is long enough to see a write every minute."""
 
 
 def check_in_memory(
@@ -45,4 +48,6 @@ def check_in_memory(
 
     # Virtual time does not wait for sockets.
     asks_outside = provider.asynchronous or provider.poller or provider.lifespan or subject.flip
+    if not asks_outside and timing == Timing():
+        timing = _VIRTUAL_TIMING
     return asyncio.run(check()) if asks_outside else run_virtual(check())

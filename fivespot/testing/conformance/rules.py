@@ -127,6 +127,15 @@ RULES: Final = (
         checks.check_flip,
     ),
     ConformanceRule(
+        "prompt",
+        "active follows a change of the spec within seconds",
+        "A4",
+        "Decide when the watch reports the change, not at the next poll: machines wait for the verdict.",
+        CheckPhase.LIVE,
+        checks.check_prompt,
+        required=False,
+    ),
+    ConformanceRule(
         "flip-once",
         "active changes once for each cause, and never without one",
         "A4, C8",

@@ -4,14 +4,16 @@ from __future__ import annotations
 
 import re
 from collections.abc import Mapping
+from contextlib import suppress
 from typing import Any, Final
 
 from fivespot.api.names import PROVIDER_GROUP
 from fivespot.runtime import ForbiddenError, Key, NotFoundError, Resource
 from fivespot.runtime.errors import NotServedError
+from fivespot.runtime.resources import CONFIG_MAPS, SECRETS
 from fivespot.testing._objects import schemaless_definition
 
-from .harness import Harness, InconclusiveError, ViolationError
+from .harness import NOT_CHECKED, Harness, InconclusiveError, ViolationError
 from .history import MANAGER, brief
 from .installation import apply_definition, remove_definition
 
@@ -22,7 +24,7 @@ _LABEL: Final = re.compile(r'(\w+)="([^"]*)"')
 _WRITES: Final = frozenset({"PATCH", "PUT", "APPLY"})
 
 
-async def check_other_kinds(harness: Harness) -> None:
+async def check_other_kinds(harness: Harness) -> str:
     kind = f"ConformanceBystander{harness.suffix.capitalize()}"
     resource = Resource(PROVIDER_GROUP, "v1", f"{kind.lower()}s", kind)
     try:
@@ -33,13 +35,13 @@ async def check_other_kinds(harness: Harness) -> None:
         key = Key(harness.namespace, "conformance-bystander")
         identity = {"name": key.name, "namespace": key.namespace}
         body = {"apiVersion": resource.api_version, "kind": kind, "metadata": identity, "spec": {}}
-        await harness.client.create(resource, body)
+        bystander = await harness.client.create(resource, body)
         # Something for the provider to write about, beside it.
         own = await harness.create("beside", active=True)
-        await harness.verdict(own, True)
+        decided = await harness.verdict(own, True)
         await harness.sleep(min(_WATCHED, harness.timing.steady))
         seen = (await harness.client.get(resource, key)).decode()
-        if seen.get("status") or (seen.get("spec") or {}):
+        if seen.get("status") or seen.get("spec") or decided.writer in _managers(seen) - _managers(bystander.decode()):
             who = _writer(seen)
             raise ViolationError(
                 f"an object of another kind ({kind}), which has no provider, was written{who}: its status is "
@@ -47,11 +49,31 @@ async def check_other_kinds(harness: Harness) -> None:
             )
     finally:
         await remove_definition(harness.client, resource)
+    first_version = min(record.seen[0].version for record in harness.recorder.records.values() if record.seen)
+    checked = ["schedules"]
+    # A flip command may write under the same name as the provider, as two scripts on kubectl do.
+    if harness.subject.flip is None:
+        for other in (CONFIG_MAPS, SECRETS):
+            with suppress(ForbiddenError):
+                await _require_unwritten(harness, other, decided.writer, first_version)
+                checked.append(other.plural)
+    return f"{NOT_CHECKED}writes to anything but {', '.join(checked)} in the namespace of the run; review its roles"
+
+
+async def _require_unwritten(harness: Harness, resource: Resource, provider: str, since: int) -> None:
+    """Fail for an object that has changed since a version, and has fields of the provider's field manager."""
+    for obj in await harness.client.list(resource, harness.namespace, metadata_only=True):
+        if obj.head.version > since and provider in _managers(obj.decode()):
+            raise ViolationError(f"{resource.kind} {obj.key.name} was written by {provider!r}, which writes the status")
+
+
+def _managers(seen: Mapping[str, Any]) -> set[str]:
+    entries = (seen.get("metadata") or {}).get("managedFields") or ()
+    return {str(entry.get("manager")) for entry in entries}
 
 
 def _writer(seen: Mapping[str, Any]) -> str:
-    entries = (seen.get("metadata") or {}).get("managedFields") or ()
-    names = sorted({str(entry.get("manager")) for entry in entries} - {MANAGER})
+    names = sorted(_managers(seen) - {MANAGER})
     return f" by {', '.join(map(repr, names))}" if names else ""
 
 

@@ -8,9 +8,9 @@ from contextlib import AsyncExitStack
 import pytest
 
 from fivespot.runtime import Result
-from fivespot.testing.conformance import RULES, RuleOutcome, check_provider
+from fivespot.testing.conformance import RULES, RuleOutcome, Timing, check_provider
 from fivespot.testing.faults import Latency, Rule
-from support.faulty_providers import WRONG, not_named
+from support.faulty_providers import WRONG, NoteTakingToy, SluggishToy, not_named
 from support.sample_provider import Toy, toy_subject
 from support.sweeps import first
 
@@ -62,7 +62,7 @@ class PollingToy(Toy):
         return Result()
 
 
-async def judged(cluster, toy, **options):
+async def judged(cluster, toy, samples=None, **options):
     await cluster.install(toy.definition())
     # Virtual time stands still in a loop of writes that take no time.
     cluster.faults.add(Rule(Latency(0.1), verb="patch"))
@@ -73,7 +73,7 @@ async def judged(cluster, toy, **options):
             await running.enter_async_context(cluster.manager(lambda context: toy(context).build(context)))
 
         await restart()
-        subject = toy_subject(toy, restart=restart)
+        subject = toy_subject(toy, restart=restart, **(samples or {}))
         return await check_provider(subject, cluster.client, clock=cluster.clock, rng=cluster.rng, **options)
 
 
@@ -87,3 +87,33 @@ async def test_a_right_provider_keeps_every_rule(fivespot_cluster, toy) -> None:
 async def test_a_wrong_provider_is_caught_by_its_rule(fivespot_cluster, toy) -> None:
     report = await judged(fivespot_cluster, toy, only=[*toy.rules, "flip", "verdict", "boundary"])
     assert not not_named(toy, report)
+
+
+@pytest.mark.parametrize("toy", [SluggishToy, NoteTakingToy])
+async def test_a_fault_that_leaves_every_verdict_right_is_caught(fivespot_cluster, toy) -> None:
+    assert not not_named(toy, await judged(fivespot_cluster, toy, only=toy.rules))
+
+
+class RareHeartbeatToy(Toy):
+    """Puts the time into its message every 45 seconds."""
+
+    async def write(self, key, obj, old, wanted) -> None:
+        conditions = [{**each, "message": str(self.clock.now())} for each in wanted["conditions"]]
+        await super().write(key, obj, old, {**wanted, "conditions": conditions})
+
+    async def reconcile(self, key) -> Result:
+        await super().reconcile(key)
+        return Result(requeue_after=45)
+
+
+async def test_a_rare_write_is_named_as_not_checked_and_caught_by_a_longer_run(fivespot_cluster) -> None:
+    short = await judged(fivespot_cluster, RareHeartbeatToy, only=["steady"])
+    assert "not checked" in short["steady"].seen
+    long = await judged(fivespot_cluster, RareHeartbeatToy, only=["steady"], timing=Timing(steady=50))
+    assert not long.passed
+
+
+@pytest.mark.parametrize(("field", "sample"), [("boundary", "soon"), ("opening", "opening")])
+async def test_a_missing_sample_is_named(fivespot_cluster, field, sample) -> None:
+    report = await judged(fivespot_cluster, Toy, {field: None}, only=["boundary"])
+    assert sample in report["boundary"].seen.partition("not checked")[2]
