@@ -5,13 +5,16 @@ from __future__ import annotations
 import re
 import subprocess
 import sys
+from fnmatch import fnmatch
 from importlib.resources import files
 from pathlib import Path
 
 import pytest
 import yaml
 from click.testing import CliRunner
+from hatchling.builders.wheel import WheelBuilder
 
+from fivespot import __version__
 from fivespot.cli.main import cli
 from fivespot.cli.new_provider.project import _FILES, name_project, write_project
 from fivespot.cli.scaffold import Names
@@ -101,3 +104,10 @@ def test_what_is_written_is_formatted_and_has_no_lint(project: Path) -> None:
     for arguments in (["check", "--no-cache", "."], ["format", "--no-cache", "--check", "."]):
         done = subprocess.run([*ruff, *arguments], cwd=project, capture_output=True, text=True, check=False)
         assert done.returncode == 0, done.stdout
+
+
+def test_the_project_pins_a_wheel_that_a_clone_has_too(project: Path) -> None:
+    wheel = project / f"fivespot-{__version__}-py3-none-any.whl"
+    [requirement] = WheelBuilder(str(project)).metadata.core.dependencies_complex.values()
+    assert requirement.url == wheel.as_uri()
+    assert not [each for each in (project / ".gitignore").read_text().split() if fnmatch(wheel.name, each)]
