@@ -23,6 +23,9 @@ _ALL_HIDDEN: Final = "(hidden: the spec has too many values to find them in the 
 _SHORTEST: Final = 4
 """The shortest value, in characters, that is searched for in free text; shorter ones occur in ordinary words."""
 
+_COMMON_WORDS: Final = re.compile(r"[Ff]ail(?:ure|ed)|[Ii]nvalid|[Uu]nsupported|[Uu]navailable|[Pp]rovision(?:ing|ed)")
+"""Words of any error message. One that merely contains a value does not quote it: "(hidden)ure" gives away ``Fail``."""
+
 _CUT: Final = "…"
 """The end of a message that was truncated."""
 
@@ -65,10 +68,24 @@ def _without_value(cause: StatusCause) -> str:
 
 def _hide(text: str, forms: list[str]) -> str:
     for form in forms:
-        text = text.replace(form, _HIDDEN)
+        if form in text:
+            text = _hide_form(text, form)
     if text.endswith(_CUT):
         text = _hide_cut(text.removesuffix(_CUT), forms) + _CUT
     return text
+
+
+def _hide_form(text: str, form: str) -> str:
+    """Hide each occurrence of a value, unless it is only a part of a common word."""
+    words = [word.span() for word in _COMMON_WORDS.finditer(text) if form in word[0] and form != word[0]]
+    if not words:
+        return text.replace(form, _HIDDEN)
+
+    def hide(found: re.Match[str]) -> str:
+        inside_word = any(start <= found.start() and found.end() <= end for start, end in words)
+        return form if inside_word else _HIDDEN
+
+    return re.sub(re.escape(form), hide, text)
 
 
 def _hide_cut(text: str, forms: list[str]) -> str:

@@ -9,7 +9,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from fivespot.controllers.redact import conceal
+from fivespot.controllers.redact import conceal, conceal_text
 from fivespot.runtime import ApiError, ForbiddenError, InvalidError
 from fivespot.runtime.errors import ServerError, StatusCause
 
@@ -94,3 +94,16 @@ _TEXT = 'aB0 .:"\\\n\té'
 def test_no_message_holds_a_value(secret: str, before: str, after: str) -> None:
     error = ApiError(418, "", f"{before}{secret}{after}", request=REQUEST)
     assert secret not in conceal(error, embedded(secret)).message
+
+
+@pytest.mark.parametrize(
+    ("value", "text", "shown"),
+    [
+        ("Fail", "SimulatedFailure: mode is Fail", "SimulatedFailure: mode is (hidden)"),
+        ("Fail", "Failure of xFaily", "Failure of x(hidden)y"),
+        ("Failure", "Failure", "(hidden)"),
+        ("lure99", "Failure99", "Fai(hidden)"),
+    ],
+)
+def test_a_common_word_stays_if_it_merely_contains_a_value(value: str, text: str, shown: str) -> None:
+    assert conceal_text(text, embedded(value)) == shown
