@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from collections import defaultdict
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
@@ -13,6 +14,8 @@ from fivespot.apiserver.verbs.owner_rights import Access, authorizer
 from fivespot.testing.faults import RequestInfo
 
 Manifest = Mapping[str, Any]
+
+_BY_NAME = re.compile(r"(?:^|,)metadata\.name==?([^,]+)")
 
 
 class Rights:
@@ -43,6 +46,10 @@ class Rights:
             return await handler(request)
         if seen.verb == "delete" and not seen.name:
             seen = replace(seen, verb="deletecollection")
+        fields = dict(request.query).get("fieldSelector", "")
+        if seen.verb in {"list", "watch"} and (named := _BY_NAME.search(fields)):
+            # As on a real server, resourceNames allow a list or a watch that selects one name.
+            seen = replace(seen, name=named[1])
         needed = [seen]
         self._asked.add((seen.group, seen.resource, seen.verb))
         if seen.verb == "watch":

@@ -38,7 +38,7 @@ _QUIET, _QUIET_LIMIT = 0.3, 3.0
 
 _TRIES = 10
 
-NOT_CHECKED: Final = "not checked: "
+NOT_CHECKED = "not checked: "
 """Begins the last part of a remark, which says what a rule that passed could not see."""
 
 
