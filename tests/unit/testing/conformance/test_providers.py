@@ -97,6 +97,9 @@ async def test_a_fault_that_leaves_every_verdict_right_is_caught(fivespot_cluste
 class RareHeartbeatToy(Toy):
     """Puts the time into its message every 45 seconds."""
 
+    def wakes(self, change) -> bool:
+        return not change.same_generation
+
     async def write(self, key, obj, old, wanted) -> None:
         conditions = [{**each, "message": str(self.clock.now())} for each in wanted["conditions"]]
         await super().write(key, obj, old, {**wanted, "conditions": conditions})
@@ -106,9 +109,12 @@ class RareHeartbeatToy(Toy):
         return Result(requeue_after=45)
 
 
-async def test_a_rare_write_is_named_as_not_checked_and_caught_by_a_longer_run(fivespot_cluster) -> None:
+async def test_a_rare_write_is_named_as_not_checked(fivespot_cluster) -> None:
     short = await judged(fivespot_cluster, RareHeartbeatToy, only=["steady"])
     assert "not checked" in short["steady"].seen
+
+
+async def test_a_rare_write_is_caught_by_a_longer_run(fivespot_cluster) -> None:
     long = await judged(fivespot_cluster, RareHeartbeatToy, only=["steady"], timing=Timing(steady=50))
     assert not long.passed
 

@@ -1,0 +1,175 @@
+"""An error carries no credential into a status, an event or a log, in an operator or a provider."""
+
+from __future__ import annotations
+
+import asyncio
+import json
+from base64 import b64encode
+from contextlib import asynccontextmanager
+from contextvars import Context
+from functools import partial
+from urllib.parse import quote_plus
+
+import pytest
+import structlog
+from yarl import URL
+
+from fivespot.operator import (
+    SECRETS,
+    Condition,
+    CrdVersion,
+    CustomResource,
+    Key,
+    Object,
+    Resource,
+    Status,
+    TemporaryError,
+    TerminalError,
+    controller_for,
+    crd,
+)
+from fivespot.providers.sdk import ApiModel, NoVerdict, Provider, build_controller
+from fivespot.runtime._redaction import SecretsRead, note_secrets, redact, secrets_read
+from fivespot.runtime.telemetry.logs import hide_credentials, render_json
+
+KEY = Key("default", "gate")
+GATES = Resource("example.com", "v1", "gates", "Gate")
+EVENTS = Resource("events.k8s.io", "v1", "events", "Event")
+VALUE = 'zebra+"ü"/7 x'
+FAILURE = f"turned away: {VALUE} at https://bot:zebra1@gates.example.com/open?k=zebra2"
+
+
+class Gate(CustomResource):
+    spec: dict[str, str] = {}  # noqa: RUF012
+    status: Status = Status()
+
+
+class Empty(ApiModel):
+    """Nothing to set."""
+
+
+def after_reading(value, function, *arguments):
+    def run():
+        metadata = {"name": "s", "uid": "u", "resourceVersion": "1"}
+        body = {"metadata": metadata, "data": {"it": b64encode(value.encode()).decode()}}
+        secrets_read.set(SecretsRead())
+        note_secrets([Object.parse(json.dumps(body).encode())])
+        return function(*arguments)
+
+    return Context().run(run)
+
+
+@pytest.mark.parametrize(
+    ("text", "shown"),
+    [
+        ("url='https://example.com/a?b=1&c=it's'", "url='https://example.com/a?b=(hidden)&c=(hidden)'"),
+        ("with url: /a?k=zebra (refused)", "with url: /a?k=(hidden) (refused)"),
+        ("(https://example.com/a?zebra==)", "(https://example.com/a?(hidden))"),
+        ("amqp://bot:ze/b@ra@example.com:5672/a", "amqp://(hidden)@example.com:5672/a"),
+        ("https://zebra@example.com", "https://(hidden)@example.com"),
+        ("'Authorization': 'Basic Ym90OnplYnJh'", "'Authorization': 'Basic (hidden)'"),
+    ],
+)
+def test_a_credential_is_found_by_its_form(text, shown) -> None:
+    assert redact(text) == shown
+    assert redact(shown) == shown
+
+
+@pytest.mark.parametrize(
+    "text", ["is it up? set a=b", "oci://example.com:5000/app@sha256:0f", "^[a-z]?$", "Basic authentication failed"]
+)
+def test_other_text_stays(text) -> None:
+    assert redact(text) == text
+
+
+def test_a_link_stays_usable_outside_failures() -> None:
+    assert redact("https://example.com/?id=7&sig=zebra", failure=False) == "https://example.com/?id=7&sig=(hidden)"
+
+
+@pytest.mark.parametrize("spell", [str, repr, json.dumps, quote_plus, lambda value: str(value.encode())])
+def test_a_value_is_found_however_it_is_escaped(spell) -> None:
+    assert "zebra" not in after_reading(f"{VALUE}\n", redact, f"got {spell(VALUE)}")
+
+
+def test_the_password_of_a_stored_url_is_found_alone() -> None:
+    assert after_reading("postgres://bot:zebra%21@example.com/db", redact, "bad: zebra!") == "bad: (hidden)"
+
+
+def test_an_authors_log_line_loses_credentials_and_keeps_its_object() -> None:
+    line = {"event": "for payments", "cause": [OSError("/a?k=zebra")], "url": URL("https://zebra@example.com")}
+    rendered = render_json(None, "info", after_reading("payments", hide_credentials, None, "info", line))
+    assert b"zebra" not in rendered
+    assert b"payments" not in rendered
+    assert after_reading("payments", hide_credentials, None, "info", {"name": "payments"}) == {"name": "payments"}
+
+
+async def assert_told_without_credentials(cluster, resource, factory) -> None:
+    await cluster.client.apply(SECRETS, KEY, {"stringData": {"password": VALUE}})
+    await cluster.client.apply(resource, KEY, {"spec": {}})
+    with structlog.testing.capture_logs() as logs:
+        async with cluster.manager(factory):
+            await asyncio.sleep(2)
+    stored = [await cluster.client.get(resource, KEY), *await cluster.client.list(EVENTS)]
+    shown = str([logs, *(each.decode() for each in stored)])
+    assert "turned away" in shown
+    assert "zebra" not in shown
+
+
+@asynccontextmanager
+async def login(client):
+    yield await client.get(SECRETS, KEY)
+
+
+@pytest.mark.parametrize(
+    ("read", "error"),
+    [
+        ("cache", TerminalError),
+        ("cached list", TemporaryError),
+        ("client in a task", KeyError),
+        ("list", lambda text: ExceptionGroup("all failed", [OSError(text)])),
+        ("lifespan", TerminalError),
+        ("cache", None),
+    ],
+)
+async def test_an_operator_publishes_none(fivespot_cluster, read, error) -> None:
+    async def reconcile(gate, context):
+        match read:
+            case "cache":
+                context.get(SECRETS, KEY)
+            case "cached list":
+                context.list(SECRETS)
+            case "client in a task":
+                await asyncio.gather(context.client.get(SECRETS, KEY))
+            case "list":
+                await context.client.list(SECRETS)
+        if error is not None:
+            raise error(FAILURE) from OSError(FAILURE)
+        context.event("Refused", FAILURE, type="Warning")
+        return Status(conditions=[Condition(each, "False", "Refused", FAILURE) for each in ("Ready", "Open")])
+
+    versions = [CrdVersion("v1", Gate)]
+    await fivespot_cluster.install(crd(group=GATES.group, kind=GATES.kind, plural=GATES.plural, versions=versions))
+    factory = controller_for(GATES, Gate, reconcile, reads=[SECRETS], lifespan=login if read == "lifespan" else None)
+    await assert_told_without_credentials(fivespot_cluster, GATES, factory)
+
+
+@asynccontextmanager
+async def refused_login(client):
+    await client.get(SECRETS, KEY)
+    raise OSError(FAILURE)
+    yield
+
+
+@pytest.mark.parametrize(
+    ("lifespan", "error"),
+    [(None, OSError), (None, partial(NoVerdict, "Refused")), (login, OSError), (refused_login, None)],
+)
+async def test_a_provider_publishes_none(fivespot_cluster, lifespan, error) -> None:
+    async def decide(spec, at, context):
+        if lifespan is None:
+            context.get(SECRETS, KEY.name)
+        raise error(FAILURE)
+
+    provider = Provider("Gate", spec=Empty, decide=decide, reads=(SECRETS,), lifespan=lifespan)
+    await fivespot_cluster.install(provider.definition())
+    await assert_told_without_credentials(fivespot_cluster, provider.resource, partial(build_controller, provider))
