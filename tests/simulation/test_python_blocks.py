@@ -26,8 +26,8 @@ from support.programs import STOP_SECONDS, Program
 BLOCKS = [(name, text) for page in PAGES for name, text in python_files(page).items()]
 FILES = dict(BLOCKS)
 TESTS = sorted(name for name in FILES if name.startswith("test_"))
-CONTROLLERS = {"main.py", "notes.py", "roster.py"}
-"""Programs that run until they are stopped. The last two are driven by ``tests/server/test_examples.py``."""
+CONTROLLERS = {"notes.py", "roster.py"}
+"""Programs that run until they are stopped. They are driven by ``tests/server/test_examples.py``."""
 SETTINGS = """\
 [pytest]
 # Only the plugins that a reader has.
@@ -97,9 +97,11 @@ def test_the_program_of_a_provider_writes_verdicts(folder):
     group = "spotschedules.5spot.finos.org"
     toggles = f"/apis/{group}/v1alpha1/namespaces/default/toggles"
     toggle = {"apiVersion": f"{group}/v1alpha1", "kind": "Toggle", "metadata": {"name": "on"}, "spec": {"up": True}}
-    definition = yaml.safe_load(python(folder, "-m", "fivespot.cli", "crds", "--provider", "toggles:TOGGLE"))
+    definition = yaml.safe_load(python(folder, "-m", "fivespot.cli", "crds", "--provider", "toggle:TOGGLE"))
     request(folder, "/apis/apiextensions.k8s.io/v1/customresourcedefinitions", definition)
     eventually(lambda: request(folder, toggles, toggle), 30, what="the kind is served")
+    source = "from fivespot.providers.sdk import run\nfrom toggle import TOGGLE\nrun(TOGGLE, name='toggle-provider')\n"
+    (folder / "main.py").write_text(source)
     program = Program(folder / "main.py", folder / "main.log", kubeconfig=folder / "kubeconfig")
     try:
         eventually(lambda: request(folder, f"{toggles}/on").get("status", {}).get("active"), 60, what="a verdict")

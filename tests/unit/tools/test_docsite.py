@@ -126,3 +126,10 @@ def test_pages_examples_and_templates_import_only_documented_names() -> None:
     used = {(module, name) for module, names in imports for name in re.findall(r"(\w+)(?: as \w+)?", names)}
     assert used
     assert not used - {(module, name) for module in PUBLIC for name in documented_names(module)}
+
+
+def test_guides_and_the_template_of_providers_have_one_way_in() -> None:
+    files = [DOCS / "develop" / f"{name}.md" for name in ("write-a-provider", "provider-sdk", "conformance")]
+    files += ROOT.glob("fivespot/cli/_template/*.py.in")
+    modules = set(re.findall(r"from (fivespot[\w.]*) import", "\n".join(map(Path.read_text, files))))
+    assert {each for each in modules if not each.startswith("fivespot.testing")} == {"fivespot.providers.sdk"}

@@ -1,4 +1,4 @@
-"""The examples on the page about the SDK are working providers."""
+"""The example on the page about the SDK is a working provider."""
 
 from __future__ import annotations
 
@@ -23,17 +23,14 @@ def examples() -> list[str]:
     return re.findall(r"^```python\n(.*?)^```$", PAGE.read_text(), re.MULTILINE | re.DOTALL)
 
 
-async def test_the_examples_of_the_page_are_providers() -> None:
-    toggles, busy, _ = examples()
-    toggle, spaces = _run(toggles, "TOGGLE")
-    assert toggle.definition()["spec"]["names"]["plural"] == "toggles"
-    assert toggle.decide(spaces["ToggleSpec"](up=True), NOON) == Verdict(True, reason="SwitchedOn")
+async def test_the_example_stays_active_for_half_an_hour() -> None:
+    [busy] = examples()
     queue, spaces = _run(busy, "BUSY")
     assert (queue.asynchronous, queue.poll, queue.takes_context) == (True, 30, True)
     assert queue.definition()["spec"]["names"]["kind"] == "BusyQueue"
     length = 150.0
 
-    async def length_of(session: object, name: str) -> float:
+    async def length_of(name: str, context: Context) -> float:
         return length
 
     spaces["length_of"] = length_of
