@@ -25,6 +25,7 @@ REAL_ONLY: dict[str, str] = {
         "test_it_runs_under_its_own_role_and_survives_a_change_of_its_storage_version",
     ),
     **_of("test_ui.py", "RBAC, and reviews of tokens and rights"),
+    **_of("test_polling_provider.py", "RBAC", "test_its_roles_allow_no_other_secret"),
     **_of(
         "test_admission.py",
         "the micro sign in CEL's durations",
