@@ -16,6 +16,7 @@ from fivespot.operator import (
     SECRETS,
     CrdVersion,
     Key,
+    NotFoundError,
     Resource,
     TemporaryError,
     TerminalError,
@@ -102,6 +103,24 @@ async def test_a_child_is_pruned_only_by_a_whole_run_that_does_not_ask_for_it(de
         [note] = await desk.events("Pruning")
     assert f"ConfigMap {desk.key}" in note
     assert desk.key not in [each.key for each in await desk.client.list(CONFIG_MAPS, desk.key.namespace)]
+
+
+async def test_a_child_that_is_read_from_the_server_is_not_pruned(desk) -> None:
+    async def create_once(note, context):
+        if not note.spec.text:
+            return
+        try:
+            await context.client.get(SECRETS, context.key)
+        except NotFoundError:
+            await store_words(note, context)
+
+    async with desk.running(create_once, owns=[SECRETS], prune=[SECRETS]):
+        await desk.ready()
+        await desk.write("eve")
+        await desk.ready()
+        assert set((await desk.child(SECRETS)).decode()["data"]) == {"ann", "bob"}
+        await desk.write("")
+        assert len(await desk.events("Pruning")) == 1
 
 
 async def test_a_run_that_reads_its_own_timestamp_rests_or_is_named(desk) -> None:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import builtins
+from contextvars import ContextVar
 from typing import Final
 
 from fivespot.runtime._redaction import note_secrets
@@ -25,6 +26,9 @@ have lost its connection. Watches are reopened for ever, so a short connect limi
 _FAILURE_BODY_LIMIT: Final = 64 * 1024
 _LIST_ATTEMPTS: Final = 3
 
+read_by_name: ContextVar[set[tuple[Resource, Key]] | None] = ContextVar("read_by_name", default=None)
+"""Collects what ``get`` is asked for during a run that prunes, which keeps those children."""
+
 
 class Reader:
     """Get, list, page and watch: the read half of :class:`~fivespot.runtime.client.Client`."""
@@ -42,6 +46,8 @@ class Reader:
         :raises NotFoundError: the object does not exist.
         :raises NotServedError: the resource is not served.
         """
+        if (asked_for := read_by_name.get()) is not None:
+            asked_for.add((resource, key if resource.namespaced else Key("", key.name)))
         request = get_request(resource, key, self._request_limits, metadata_only=metadata_only, subresource=subresource)
         response = await self._sender.send(request, Repeat.ALWAYS)
         obj = decode_object(response.body, request.description, read=True)

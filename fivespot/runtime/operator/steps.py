@@ -13,6 +13,7 @@ import structlog
 
 from fivespot.runtime._explain import explain
 from fivespot.runtime.client.client import run_writes
+from fivespot.runtime.client.reader import read_by_name
 from fivespot.runtime.errors import (
     AlreadyExistsError,
     ApiError,
@@ -99,6 +100,8 @@ class _Run(Generic[T]):
 
     async def run(self, wanted: bool) -> Result:
         context, model = self._context, self._declared.model
+        if self._shared.prune:
+            read_by_name.set(context._wanted)
         try:
             typed, misfits = read_object(context.object, model)
         except ProtocolError as error:
