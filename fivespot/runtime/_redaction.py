@@ -31,6 +31,7 @@ _FEW_SECRETS: Final = 32
 _MOST_SECRETS: Final = 10_000
 _MOST_SPELLINGS: Final = 100_000
 """These two bound the memory of a task that reads Secrets for months."""
+_GO_JSON_ESCAPES: Final = str.maketrans({"&": r"\u0026", "<": r"\u003c", ">": r"\u003e"})
 
 # A password may hold a slash that nobody escaped, but digits between a colon and a slash are a port.
 _USER_PART: Final = re.compile(r'://(?:[^\s"/?:\[]*:(?!\d+[/?])([^\s"]{0,2048})|[^\s"/?]+)@')
@@ -131,12 +132,17 @@ def _spellings_in(raw: bytes) -> frozenset[str]:
 
 
 def _spellings(value: bytes) -> Iterator[str]:
-    """Yield a value as it is stored, as Python, JSON and URLs escape it, and the parts that are used on their own."""
+    """Yield a value as it is stored, as Python, Go, JSON and URLs escape it, and the parts that are used alone."""
     yield base64.b64encode(value).decode()
     # A value that was made from a file ends with a newline, which programs strip.
     value = value.strip()
     text = value.decode(errors="replace")
     yield from (text, " ".join(text.split()), repr(value)[2:-1], repr(text)[1:-1], json.dumps(text)[1:-1])
+    # Go, and so the API server, leaves letters outside ASCII as they are.
+    quoted = json.dumps(text, ensure_ascii=False)[1:-1]
+    yield from (quoted, quoted.translate(_GO_JSON_ESCAPES))
+    # Python escapes an apostrophe only if the text around the value has a double quote.
+    yield repr(f'"{text}')[2:-1]
     if len(value) <= _LONGEST_IN_URL:
         yield from (quote(value), quote(value, safe=""), quote(value, safe="/:@!$&'()*+,;="), quote_plus(value))
     yield from (line for line in map(str.strip, text.splitlines()) if len(line) >= _SHORTEST_LINE)

@@ -12,6 +12,9 @@ from urllib.parse import quote_plus
 
 import pytest
 import structlog
+from opentelemetry.sdk.trace import TracerProvider
+from opentelemetry.sdk.trace.export import SimpleSpanProcessor
+from opentelemetry.sdk.trace.export.in_memory_span_exporter import InMemorySpanExporter
 from yarl import URL
 
 from fivespot.operator import (
@@ -31,6 +34,7 @@ from fivespot.operator import (
 from fivespot.providers.sdk import ApiModel, NoVerdict, Provider, build_controller
 from fivespot.runtime._redaction import SecretsRead, note_secrets, redact, secrets_read
 from fivespot.runtime.telemetry.logs import hide_credentials, render_json
+from fivespot.runtime.telemetry.otel import OpenTelemetryTracer
 
 KEY = Key("default", "gate")
 GATES = Resource("example.com", "v1", "gates", "Gate")
@@ -89,6 +93,34 @@ def test_a_link_stays_usable_outside_failures() -> None:
 @pytest.mark.parametrize("spell", [str, repr, json.dumps, quote_plus, lambda value: str(value.encode())])
 def test_a_value_is_found_however_it_is_escaped(spell) -> None:
     assert "zebra" not in after_reading(f"{VALUE}\n", redact, f"got {spell(VALUE)}")
+
+
+@pytest.mark.parametrize(
+    ("value", "text"),
+    [
+        ('zebra"ß', r'Invalid value: "zebra\"ß"'),
+        ("zebra&<1>", r'{"error":"zebra\u0026\u003c1\u003e is wrong"}'),
+        ("zebra's", str(KeyError('user "bot" with zebra\'s'))),
+    ],
+)
+def test_a_value_is_found_inside_a_quoted_answer(value, text) -> None:
+    assert "zebra" not in after_reading(value, redact, text)
+
+
+@pytest.mark.parametrize("error", [TerminalError, OSError])
+def test_a_span_carries_none(error) -> None:
+    exporter = InMemorySpanExporter()
+    provider = TracerProvider(shutdown_on_exit=False)
+    provider.add_span_processor(SimpleSpanProcessor(exporter))
+
+    def fail():
+        with pytest.raises(error), OpenTelemetryTracer(provider).span("login"):
+            raise error(FAILURE) from KeyError(FAILURE)
+
+    after_reading(VALUE, fail)
+    [span] = exporter.get_finished_spans()
+    assert "turned away" in span.to_json()
+    assert "zebra" not in span.to_json()
 
 
 def test_the_password_of_a_stored_url_is_found_alone() -> None:
