@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import Any, Final
 
 from fivespot.runtime._redaction import redact
-from fivespot.runtime.errors import FivespotError, ProtocolError
+from fivespot.runtime.errors import AlreadyExistsError, FivespotError, ProtocolError
 from fivespot.runtime.objects import Condition, replace
 from fivespot.runtime.telemetry.logs import error_text
 
@@ -14,6 +14,10 @@ _LONGEST: Final = 1000
 
 class MisuseError(TypeError, ValueError):
     """A user's function broke a rule of the runtime. The text names the remedy, and holds nothing secret."""
+
+
+class NameTakenError(AlreadyExistsError):
+    """Another object has the name of a child. The text has only names, in a command that redaction would break."""
 
 
 def explain(error: BaseException, *expected: type[Exception]) -> str:
@@ -26,6 +30,8 @@ def explain(error: BaseException, *expected: type[Exception]) -> str:
         problems = cause.errors()
         text = "; ".join(f"{'.'.join(map(str, each['loc']))}: {each['msg']}".removeprefix(": ") for each in problems)
         text = redact(text)
+    elif isinstance(error, NameTakenError):
+        text = str(error)
     else:
         text = error_text(error)
     return " ".join(text.split())[:_LONGEST]

@@ -9,6 +9,7 @@ import base64
 import json
 import re
 from collections.abc import Iterable, Iterator
+from contextlib import contextmanager
 from contextvars import ContextVar
 from functools import lru_cache
 from itertools import islice
@@ -75,6 +76,21 @@ def note_secrets(secrets: Iterable[Object]) -> None:
         read.decode()
     for secret in secrets:
         read.undecoded[secret.raw] = None
+
+
+@contextmanager
+def names_only() -> Iterator[None]:
+    """Do not search for Secrets' values in texts that the runtime makes from the names of objects and fields.
+
+    A Secret often holds a harmless value such as the name of a database, after which the children are named too.
+    """
+    run_token = secrets_read.set(None)
+    lifespan_token = lifespan_secrets.set(None)
+    try:
+        yield
+    finally:
+        secrets_read.reset(run_token)
+        lifespan_secrets.reset(lifespan_token)
 
 
 def redact(text: str, *, failure: bool = True) -> str:

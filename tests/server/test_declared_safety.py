@@ -240,3 +240,19 @@ async def test_a_child_with_a_controller_is_adopted_only_from_a_predecessor(desk
         else:
             assert "ConfigMap memo" in await desk.ready("ReconcileFailed")
             assert (await desk.child(SECRETS)).head.version == found.head.version
+
+
+async def test_advice_and_events_name_a_child_whose_name_is_also_in_a_secret(desk) -> None:
+    async def configure(note, context):
+        await context.apply(SECRETS, {"stringData": {"database": context.key.name}})
+        if note.spec.text:
+            await context.apply(CONFIG_MAPS, {"data": {"text": note.spec.text}})
+
+    await desk.client.apply(CONFIG_MAPS, desk.key, {"data": {"text": "restored"}})
+    async with desk.running(configure, owns=[SECRETS, CONFIG_MAPS], prune=[CONFIG_MAPS]):
+        command = shlex.split((await desk.ready("ReconcileFailed")).partition("kubectl")[2])
+        assert desk.key.name in command
+        await desk.client.patch(CONFIG_MAPS, desk.key, merge_patch(json.loads(command[-1])))
+        await desk.ready()
+        await desk.write("")
+        assert str(desk.key) in (await desk.events("Pruning"))[0]

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import shlex
 
-from fivespot.runtime.errors import AlreadyExistsError
+from fivespot.runtime._explain import NameTakenError
 from fivespot.runtime.objects import Object, Patch, Resource, group_of, merge_patch, owner_reference
 from fivespot.runtime.objects.models import encode_json
 
@@ -25,7 +25,7 @@ def adoption_patch(orphan: Object, owner_resource: Resource, owner: Object) -> P
     return merge_patch(_with_controller(orphan, owner_resource, owner), orphan.head)
 
 
-def name_taken(resource: Resource, found: Object, owner_resource: Resource, owner: Object) -> AlreadyExistsError:
+def name_taken(resource: Resource, found: Object, owner_resource: Resource, owner: Object) -> NameTakenError:
     """Make the error for an object that is not adopted. It may hold data, so no remedy removes it."""
     controller = found.head.controller
     if is_orphan(found, owner_resource, owner):
@@ -40,7 +40,7 @@ def name_taken(resource: Resource, found: Object, owner_resource: Resource, owne
     else:
         remedy = "it is terminating, and will be replaced when it is gone"
     why = f"it exists and does not belong to {owner_resource.kind} {owner.key}; {remedy}"
-    return AlreadyExistsError(409, "AlreadyExists", why, request=f"apply {resource.qualified} {found.key}")
+    return NameTakenError(409, "AlreadyExists", why, request=f"apply {resource.qualified} {found.key}")
 
 
 def _with_controller(orphan: Object, owner_resource: Resource, owner: Object) -> dict[str, object]:

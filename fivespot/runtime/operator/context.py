@@ -8,6 +8,7 @@ from collections.abc import Mapping
 from typing import Any, Literal
 
 from fivespot.runtime._explain import MisuseError
+from fivespot.runtime._redaction import names_only
 from fivespot.runtime.cache import Informer
 from fivespot.runtime.errors import StaleReadError
 from fivespot.runtime.objects import EVERYTHING, In, Key, Object, Resource, owner_reference
@@ -132,7 +133,8 @@ class ReconcileContext:
         if owner is None or owner.head.uid != self.object.head.uid or owner.head.deleting:
             raise StaleReadError(f"{self._shared.resource.kind} {self.key} is deleted, so it adopts nothing")
         adopted = await self.client.patch(resource, orphan.key, adoption_patch(orphan, self._shared.resource, owner))
-        self.event("Adopted", f"adopted {resource.kind} {orphan.key}")
+        with names_only():
+            self.event("Adopted", f"adopted {resource.kind} {orphan.key}")
         return adopted
 
     async def _warn_of_leftovers(self, resource: Resource, body: Mapping[str, Any], child: Object) -> None:

@@ -6,6 +6,7 @@ from contextlib import suppress
 
 import structlog
 
+from fivespot.runtime._redaction import names_only
 from fivespot.runtime.errors import ConflictError
 from fivespot.runtime.objects import Object, Resource
 from fivespot.runtime.telemetry import ObjectRef
@@ -35,6 +36,7 @@ async def prune_children(shared: Shared, context: ReconcileContext) -> None:
                 await context.client.delete(resource, child.key, uid=child.head.uid, version=child.head.version)
 
 
+@names_only()
 def _record_deletion(shared: Shared, owner: Object, resource: Resource, child: Object) -> None:
     _log.info("pruning a child", kind=resource.kind, child=str(child.key), uid=child.head.uid)
     shared.manager.events.event(

@@ -9,6 +9,7 @@ from weakref import WeakKeyDictionary, WeakSet
 
 import structlog
 
+from fivespot.runtime._redaction import names_only
 from fivespot.runtime.cache import Cache, Informer
 from fivespot.runtime.manager import ManagerContext
 from fivespot.runtime.objects import EVERYTHING, Change, Condition, GroupKind, Key, Object, Resource, Selector
@@ -124,6 +125,7 @@ class Shared:
         by_name = [stated[name] for name in sorted(stated)]
         return min(by_name, key=lambda ready: _WORST_FIRST.get(ready.status, len(_WORST_FIRST)), default=None)
 
+    @names_only()
     def warn(self, obj: Object, reason: str, message: str) -> None:
         """Report a problem that does not fail the run, in an event and in the log."""
         if self._warnings.allow((obj.head.uid, message), self.manager.clock.monotonic()) is not None:

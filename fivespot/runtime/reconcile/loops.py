@@ -18,6 +18,7 @@ from typing import Final
 import msgspec
 import structlog
 
+from fivespot.runtime._redaction import names_only
 from fivespot.runtime.backoff import backoff_ceiling
 from fivespot.runtime.clock import Clock
 from fivespot.runtime.objects import Change, ChangeType, GroupKind, Key
@@ -173,6 +174,7 @@ class LoopBrake:
         in_use = self._wakes.keys() | self._follow_up_since.keys() | self.slowed.keys()
         self.suspects = {key: until for key, until in self.suspects.items() if now < until or key in in_use}
 
+    @names_only()
     def _report(self, key: Key, wake: _Wake) -> None:
         # Only the names of fields: the object may be a Secret.
         fields = ", ".join(each.path for each in differences(wake.change)[:_FIELDS_SHOWN])
