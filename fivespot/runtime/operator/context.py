@@ -141,7 +141,8 @@ class ReconcileContext:
         if fields := await leftover_fields(self.client, resource, body, child, self.object):
             message = (
                 f"{resource.kind} {child.key} keeps fields from its creation that the controller does not apply and "
-                f"cannot remove; apply those that are needed, and edit the others out: {', '.join(fields)}"
+                "cannot remove. They may hold data, as after a restore, and can stay; save a copy of the object before "
+                f"you remove one that is obsolete: {', '.join(fields)}"
             )
             self._shared.warn(self.object, "FieldsLeft", message)
 

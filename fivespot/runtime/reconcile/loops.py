@@ -181,8 +181,9 @@ class LoopBrake:
         written = f"{wake.kind.kind} {wake.change.key} ({fields or wake.change.type.value.lower()})"
         self.slowed[key] = (
             f"controller {self._controller} does not come to rest for {key} and is slowed down: it is woken again and "
-            f"again after a write of {written} by controller {wake.write.controller}. Write the same values in each "
-            "run, and let one controller write each field. To work in steps, set requeue_after to 0"
+            f"again by a change of {written}, right after controller {wake.write.controller} has written that object. "
+            "Write the same values in each run, and let one controller write each field. To work in steps, set "
+            "requeue_after to 0"
         )
         if self._reports.allow(key, self._clock.monotonic()) is not None:
             _log.warning("slowing down a hot loop", controller=self._controller, object=str(key), woken_by=written)
