@@ -363,6 +363,12 @@ def _problems(status: Status) -> Iterator[Problem]:
         yield _from(Code.AT_RISK, late)
     if dropped:
         yield _from(Code.UNKNOWN_FIELDS, launch)
+    yield from _waits(status)
+
+
+def _waits(status: Status) -> Iterator[Problem]:
+    """Yield the note that it is held, or else that it is pending."""
+    ready = status.condition(ConditionType.READY)
     if (paused := status.condition(ConditionType.PAUSED)).is_true:
         yield _from(Code.HELD, paused)
     elif ready.reason == Reason.STOPPED:

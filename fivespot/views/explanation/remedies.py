@@ -223,12 +223,7 @@ def _machine(evaluated: Evaluated) -> Iterator[Remedy]:
         yield from _in_the_way(evaluated)
     if evaluated.remembered and plan.phase is Phase.ERROR:
         yield from _refused(evaluated, plan.reason)
-    if plan.reason in (Reason.PROVISIONING_STALLED, Reason.DELETION_STALLED) and snapshot.awaited is not None:
-        describe = f"kubectl -n {namespace} describe {snapshot.awaited.resource.qualified} {name}"
-        repairs = {repair.command: repair.advice for repair in plan.repairs}
-        needs_help = f"the provider of {snapshot.awaited} needs help; to see what it reports"
-        yield Remedy("DescribeChild", repairs.pop(describe, needs_help), describe)
-        yield from (Remedy("RepairChild", advice, command) for command, advice in repairs.items())
+    yield from _stalled_provider(evaluated)
     if plan.reason == "ReplacementDelayed":
         yield Remedy(
             "ListEvents",
@@ -243,6 +238,19 @@ def _machine(evaluated: Evaluated) -> Iterator[Remedy]:
         and plan.next_cleanup is None
     ):
         yield Remedy("DescribeMachine", "to see what Cluster API is doing", show)
+
+
+def _stalled_provider(evaluated: Evaluated) -> Iterator[Remedy]:
+    plan = evaluated.plan
+    head = evaluated.snapshot.head
+    child = evaluated.snapshot.awaited
+    if child is None or plan.reason not in (Reason.PROVISIONING_STALLED, Reason.DELETION_STALLED):
+        return
+    describe = f"kubectl -n {head.namespace} describe {child.resource.qualified} {head.name}"
+    repairs = {repair.command: repair.advice for repair in plan.repairs}
+    needs_help = f"the provider of {child} needs help; to see what it reports"
+    yield Remedy("DescribeChild", repairs.pop(describe, needs_help), describe)
+    yield from (Remedy("RepairChild", advice, command) for command, advice in repairs.items())
 
 
 def _lateness(evaluated: Evaluated) -> Iterator[Remedy]:

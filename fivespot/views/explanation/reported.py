@@ -98,12 +98,17 @@ async def explain_reported(reader: ClusterReader, subject: LendingSummary, now: 
     if has_members and not fine:
         command = f"fivespot why -n {namespace} -l {names.LABEL_SET}={name}"
         remedies.append(Remedy("ExplainMembers", "for a line about each host", command))
-    other_schedules: dict[str, list[str]] = {}
-    for member in members:
-        if member.schedule != subject.schedule:
-            other_schedules.setdefault(member.schedule.label, []).append(member.name)
+    other_schedules = _hosts_by_own_schedule(subject, members)
     whose = {member.name: member.whose for member in members if member.whose and return_problem(member.health)}
     return ReportedExplanation(subject, now, state.word, tuple(causes), tuple(remedies), other_schedules, whose)
+
+
+def _hosts_by_own_schedule(subject: LendingSummary, members: list[LendingSummary]) -> dict[str, list[str]]:
+    hosts: dict[str, list[str]] = {}
+    for member in members:
+        if member.schedule != subject.schedule:
+            hosts.setdefault(member.schedule.label, []).append(member.name)
+    return hosts
 
 
 async def _read_members(reader: ClusterReader, subject: LendingSummary, now: datetime) -> list[LendingSummary]:

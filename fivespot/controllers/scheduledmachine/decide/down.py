@@ -52,12 +52,7 @@ def decide_down(snapshot: Snapshot, verdict: EffectiveVerdict, want: Want) -> Pl
 
 def _take_away(snapshot: Snapshot, verdict: EffectiveVerdict, want: Want) -> Plan:
     if snapshot.head.deleting and _ORPHAN in snapshot.head.finalizers:
-        # Decided when the deletion is first seen: later the collector has removed the owner reference from the
-        # Machine, or is about to, and a cache cannot tell which.
-        plan = _settled(snapshot, verdict, want)
-        if snapshot.world.machine is None and not plan.steps:
-            return plan
-        return replace(plan, steps=(DropFinalizer(),), message="deleted with --cascade=orphan; the machine stays")
+        return _orphan_machine(snapshot, verdict, want)
     capi = snapshot.world.capi
     if capi.installed is Known.NO:
         # B3.4: without Cluster API there can be no children.
@@ -79,6 +74,19 @@ def _take_away(snapshot: Snapshot, verdict: EffectiveVerdict, want: Want) -> Pla
     if not is_limited(snapshot, want) and not snapshot.ruling().grace:
         return _delete(snapshot, verdict, want, machine, snapshot.shutdown_begun or whole_second(snapshot.now))
     return _grace(snapshot, verdict, want, machine)
+
+
+def _orphan_machine(snapshot: Snapshot, verdict: EffectiveVerdict, want: Want) -> Plan:
+    """Leave the Machine of a ScheduledMachine that is deleted with ``--cascade=orphan``.
+
+    This is decided when the deletion is first seen. Later the collector has removed the owner reference from the
+    Machine, or is about to, and a cache cannot tell which.
+    """
+    plan = _settled(snapshot, verdict, want)
+    kept_for_reclaims = not plan.steps
+    if snapshot.world.machine is None and kept_for_reclaims:
+        return plan
+    return replace(plan, steps=(DropFinalizer(),), message="deleted with --cascade=orphan; the machine stays")
 
 
 def _must_not_begin(snapshot: Snapshot, verdict: EffectiveVerdict, want: Want) -> bool:
