@@ -20,6 +20,7 @@ jobs:
           - {days: random, flag: ""}
           - {days: hand-back, flag: --handbacks}
           - {days: life, flag: --life}
+          - {days: host, flag: --hosts}
     steps:
       - uses: actions/checkout@v5
         with:
