@@ -25,7 +25,7 @@ PLAIN_EDITS = {
     "priority": 1,
     "gracefulShutdownTimeout": "1s",
     "nodeDrainTimeout": "7m",
-    "handback": {"deadline": "30m", "onScheduleFailure": "HandBack", "announce": True},
+    "handback": {"deadline": "30m", "onScheduleFailure": "HandBack", "announce": True, "enforceOnHost": True},
     "readyTimeout": "40m",
     "emergencyReclaim": {"until": "NextOpening"},
 }
