@@ -134,7 +134,10 @@ class _Rules:
         reasons = [stop.begin for stop in member.bookings.before(lending, inf) if stop.end >= last_heard]
         held_since = not Spans([(last_heard - PROMPT, began)]) - member.held
         if not held_since or lending.deleted < began:
-            reasons += [close + member.terms.deadline for _, close in member.terms.windows if close > lending.created]
+            # C14: a schedule above a silent provider can open for a window that is over. That window's close counts.
+            last_verdict = next((begin for begin, end in member.broken if begin <= lending.created < end), inf)
+            since = min(last_verdict, lending.created)
+            reasons += [close + member.terms.deadline for _, close in member.terms.windows if close > since]
         if began < min(reasons, default=inf) - _AHEAD:
             yield f"was stopped at {began:.1f}, before its time"
 

@@ -22,12 +22,21 @@ DAYS = {
     12: "guards act while nothing else may",
     53: "a guarded Machine is deleted right after a move",
 }
+RARE_DAYS = {
+    1200051: "a composite opens on the status of a silent provider whose close has passed",
+}
 
 
 @pytest.mark.contract("B18.1", "B18.3", "B18.5", "B18.8")
 @pytest.mark.parametrize("seed", first(1, DAYS))
 def test_the_guarantees_hold_on_the_servers_themselves(seed):
     HostDay(seed, deletions=False).play()
+
+
+@pytest.mark.costly
+@pytest.mark.parametrize("seed", RARE_DAYS, ids=RARE_DAYS.get)
+def test_the_guarantees_hold_on_a_day_with_a_rare_coincidence(seed):
+    HostDay(seed).play()
 
 
 @pytest.mark.parametrize("name", first(1, MUTANTS))
