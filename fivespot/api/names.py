@@ -108,6 +108,8 @@ ANNOTATION_RECEIPT_HOOK: Final = "pre-terminate.delete.hook.machine.cluster.x-k8
 ANNOTATION_CONFIRMED: Final = f"{GROUP}/handback-confirmed"
 """Ours, on a ScheduledMachine: the uid of the one Machine whose hand-back a person confirms."""
 ANNOTATION_PAUSED: Final = "cluster.x-k8s.io/paused"
+ANNOTATION_DELETE_FOR_MOVE: Final = "clusterctl.cluster.x-k8s.io/delete-for-move"
+"""Set by ``clusterctl move`` on an object that it has copied, before it deletes it and removes its finalizers."""
 
 NO_BOOTSTRAP_DATA: Final = "5spot-no-bootstrap-data"
 """Ours: the `dataSecretName` of a Machine that goes without ever having had bootstrap data. No such Secret exists."""

@@ -9,6 +9,7 @@ from fivespot.api import names, scheduledmachineset
 from fivespot.contract.reclaim import Emergency, Reclaim
 from fivespot.controllers.scheduledmachineset import SETS, build
 from fivespot.lending.bookings import new_reclaim
+from fivespot.runtime import Key, merge_patch
 from fivespot.testing.clusterapi.core import CLUSTERS
 from support import nights
 from support.moves import as_restored
@@ -73,6 +74,21 @@ async def test_a_deleted_name_stays_until_its_reclaim_ends_and_is_never_overdue(
     await asyncio.sleep(5)
     assert (lent(rig), old.find()) == ({"new": 8}, None)
     assert warnings(old, "ReclaimUnmet") == warnings(old, "FinalizerCleanupTimeout") == []
+
+
+@pytest.mark.contract("B15.6", "B3.1")
+@pytest.mark.parametrize("moved", [False, True])
+async def test_a_name_that_is_created_during_a_pause_stays_for_its_reclaim_unless_it_was_moved(rig, moved):
+    rig.active(False)
+    await rig.cluster.client.patch(CLUSTERS, Key(rig.namespace, "prod"), merge_patch({"spec": {"paused": True}}))
+    old = await add(rig, "old")
+    await add(rig, "new")
+    if moved:
+        old.annotate({names.ANNOTATION_DELETE_FOR_MOVE: ""})
+    await keep(old)
+    old.delete()
+    await asyncio.sleep(60)
+    assert (old.find() is None) == moved
 
 
 @pytest.mark.contract("B15.6", "B13.5")

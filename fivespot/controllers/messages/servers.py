@@ -10,6 +10,7 @@ from typing import Any, Final
 
 import msgspec
 
+from fivespot.api import names
 from fivespot.contract import clean
 from fivespot.contract.reclaim import Reclaim, read_reclaims
 from fivespot.lending.bookings import MAX_RECLAIMS
@@ -22,7 +23,6 @@ from fivespot.runtime.objects import Key, Object, Projection
 
 from .settings import MessageSettings
 
-_DELETE_FOR_MOVE: Final = "clusterctl.cluster.x-k8s.io/delete-for-move"
 _MOST_BOOKINGS: Final = 4 * MAX_RECLAIMS
 """Commands keep to the limit, apart from expired reclaims. A tenant with kubectl can write thousands."""
 _MOST_NAMED: Final = 4
@@ -130,7 +130,7 @@ def read_watched(obj: Object, settings: MessageSettings) -> WatchedServer:
             if (mailbox := settings.mailbox_of(reclaim.author or reclaim.by))
         },
         deleting=obj.head.deleting,
-        moved=_DELETE_FOR_MOVE in obj.head.annotations,
+        moved=names.ANNOTATION_DELETE_FOR_MOVE in obj.head.annotations,
     )
 
 

@@ -28,6 +28,7 @@ from .act.housekeeper import HOUSEKEEPING, Housekeeper
 from .act.launch_checks import LANES, LaunchChecks
 from .decide.decision import decide
 from .decide.plan import DropFinalizer
+from .decide.protection import needs_finalizer
 from .decide.run import Ending, Run
 from .evaluation import evaluate
 from .limits.limits import MachineLimits
@@ -149,7 +150,7 @@ class MachineReconciler:
         if self._context.settings.dry_run:
             return run
         snapshot = self._observe(run, status_to_decide_by(run.obj, run.record))
-        if snapshot.paused:
+        if not needs_finalizer(snapshot):
             return run
         run = replace(run, snapshot=snapshot, plan=decide(snapshot))
         try:

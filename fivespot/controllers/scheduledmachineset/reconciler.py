@@ -76,7 +76,6 @@ _RETRY_FAILED: Final = 10.0
 _RETRY_REFUSED: Final = 60.0
 _HOSTS_PER_SECOND: Final = 200
 """Each status write stores the whole list of hosts again, so a large set writes less often."""
-_MOVED: Final = "clusterctl.cluster.x-k8s.io/delete-for-move"
 _MOVE_SECONDS: Final = 3600.0
 _RULES: Final = StatusRules(
     summary=lambda status: str(status.get("message", "")),
@@ -166,7 +165,7 @@ class SetReconciler:
             return others
         for waiting in filter(None, map(self.records.get, others)):
             waiting.obstacles.pop((Action.CREATE, head.name), None)
-        if _MOVED in head.annotations:
+        if names.ANNOTATION_DELETE_FOR_MOVE in head.annotations:
             # clusterctl has moved this member. The set must not create it again here before the set is moved too.
             if (record := self.records.get(owner)) is not None:
                 note = Note(Reason.MEMBER_REFUSED, f"clusterctl has moved {names.KIND} {head.name} to another cluster")

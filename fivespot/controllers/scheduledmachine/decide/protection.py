@@ -21,6 +21,16 @@ from .plan import CreateChildren, DropFinalizer, Plan
 ONLY_ITSELF: Final = "this was set before release 0.4.0, so it keeps no other name of the server down"
 
 
+def needs_finalizer(snapshot: Snapshot) -> bool:
+    """Whether to add our finalizer now. A pause postpones that (B6.2), unless a deletion would end a reclaim."""
+    if not snapshot.paused:
+        return True
+    annotations = snapshot.head.annotations
+    # Nothing removes a finalizer during a pause, so one that is added behind clusterctl's back would stay for good.
+    moved_away = names.ANNOTATION_DELETE_FOR_MOVE in annotations
+    return not moved_away and bool(standing_reclaims(annotations, snapshot.now))
+
+
 def kept_for(snapshot: Snapshot) -> str:
     """B15.6: return the living object that would lend the server of a deleted one against its reclaims; else "".
 
