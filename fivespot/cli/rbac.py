@@ -11,6 +11,7 @@ import yaml
 
 from fivespot import __version__
 from fivespot.api.names import GROUP, PROVIDER_GROUP
+from fivespot.controllers.policies import admission_policies
 from fivespot.runtime import ConfigError, Discovery, Resource, TransportError, connect
 from fivespot.views.reader import served_group
 
@@ -101,7 +102,7 @@ def _rule(group: str, resources: list[str], *verbs: str) -> list[Json]:
 def _policies_of(kind: str) -> Json:
     resources = ["validatingadmissionpolicies", "validatingadmissionpolicybindings"]
     [rule] = _rule("admissionregistration.k8s.io", resources, "get")
-    return {**rule, "resourceNames": [f"{kind}-validation", f"{kind}-controller"]}
+    return {**rule, "resourceNames": list(admission_policies([kind]))}
 
 
 def _role(name: str, *rules: Json) -> Json:
