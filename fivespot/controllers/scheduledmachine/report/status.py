@@ -151,7 +151,9 @@ def _child_fields(snapshot: Snapshot, plan: Plan) -> dict[str, Any]:
     """Return the references to the bootstrap and infrastructure objects. In three cases they outlast the objects."""
     machine = plan.machine
     # B1.6: until the Machine has started, only the reference tells a lost object from one that was never created.
-    starting = machine is not None and not machine.provisioned and machine.head.uid == snapshot.stored.machine_uid
+    # A pause or the stop postpones the step that was planned from a reference, so the next run needs it again.
+    same_machine = machine is not None and machine.head.uid == snapshot.stored.machine_uid
+    starting = machine is not None and not machine.provisioned and (same_machine or plan.paused or plan.stopped)
     # B5.2: Cluster API deletes both objects while the Machine goes; reporting each would cost two more writes.
     deleting = machine is not None and machine.deleting
     unknown = plan.undecided or (snapshot.world.children_known is Known.UNKNOWN and not plan.nothing_left)
