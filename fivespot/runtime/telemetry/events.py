@@ -130,7 +130,9 @@ class EventRecorder:
         now, at = self._clock.now(), self._clock.monotonic()
         self._in_a_row = self._in_a_row + 1 if at < self._quiet_from else 1
         self._quiet_from = at + _QUIET
-        message = redact(message, failure=type == "Warning")
+        # A message that is no text must not fail its caller. It is dropped when the event is encoded.
+        if isinstance(message, str):
+            message = redact(message, failure=type == "Warning")
         fresh = Fresh(regarding, type, reason, message, action, once, controller, limited)
         outcome = self._correlator.seen(fresh, at, now, self._unique)
         if self._client is None:
