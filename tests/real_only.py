@@ -64,6 +64,7 @@ REAL_ONLY: dict[str, str] = {
         "test_administrator_holds.py",
         "admission policies, and the log of the manager's process",
         "test_nothing_is_created_until_the_policy_is_bound",
+        "test_an_unbound_owners_policy_is_reported_and_stops_no_lending",
         "test_nothing_is_created_while_the_controller_policy_names_another_account",
         "test_a_binding_that_is_deleted_shows_and_holds_back_the_next_creation",
         "test_an_annotation_on_the_lease_stops_everything_but_the_kill_switch",

@@ -59,7 +59,9 @@ def written_names() -> dict[str, dict[str, str]]:
             "contract/*.py",
             "lending/*.py",
         ],
-        names.SET_KIND: [f"controllers/scheduledmachineset/{each}.py" for each in ("status", "reconciler", "events")],
+        names.SET_KIND: [
+            f"controllers/scheduledmachineset/{each}.py" for each in ("status", "notes", "reconciler", "events")
+        ],
         "ScheduledCapacity": ["controllers/scheduledcapacity/*.py", "contract/resolution.py"],
         _ANY_SCHEDULE: ["providers/*.py", "providers/sdk/*.py"],
     }

@@ -225,7 +225,8 @@ def test_every_patch_of_an_object_that_others_write_names_uid_and_version() -> N
     # The demo's operator acts out a person's kubectl commands on the embedded server; it is not a controller.
     operator = "cli/demo/controls.py"
     # The agent may not read its Node, and its request is to count however late it arrives.
-    exempt = ("runtime/", operator, "agent/watcher.py")
+    # A person's confirmation names a Machine's uid itself, and `unhook` is meant for whichever Machine has the hook.
+    exempt = ("runtime/", operator, "agent/watcher.py", "cli/confirm.py", "cli/unhook.py")
     found = {where: call for where, call in calls("merge_patch") if not where.startswith(exempt)}
     assert found, "the Machine's annotations, at least"
     # Every status write is built from the object that was read.
@@ -241,10 +242,11 @@ def test_every_patch_of_an_object_that_others_write_names_uid_and_version() -> N
     json_patches = {where.partition(":")[0] for where, _ in calls("json_patch") if not where.startswith(by_person)}
     assert json_patches == {"runtime/objects/patch.py"}
     # The library offers apply to authors of operators; none of our controllers is built on that layer.
-    others = (by_person, operator, "testing/", "runtime/operator/")
+    # Nobody else writes the ConfigMap of the messages.
+    others = (by_person, operator, "testing/", "runtime/operator/", "controllers/messages/store.py")
     applies = [where for where, _ in calls("apply") if not where.startswith(others)]
     # The body of an owned target names uid and version; tests/simulation/test_capacities.py shows the effect.
     assert {where.partition(":")[0] for where in applies} == {"controllers/scheduledcapacity/access.py"}
     # The preview lists the fields of metadata to report unknown ones; it creates nothing.
-    library = {"runtime/operator/context.py", "runtime/operator/children.py"}
+    library = {"runtime/operator/context.py", "runtime/operator/children.py", "runtime/operator/leftovers.py"}
     assert constants("generateName") == {"forecast/spec_fields.py", *library}

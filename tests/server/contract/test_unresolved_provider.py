@@ -10,6 +10,7 @@ import pytest
 
 from controlplane import ControlPlane, free_ports
 from fivespot.controllers.scheduledmachine import Timings
+from fivespot.runtime._redaction import redact
 from harness import install
 from harness.providers import ProviderKind
 from support import eventually, make_namespace
@@ -159,7 +160,8 @@ def test_a_failure_to_read_that_lasts_is_reported_as_unknown_and_holds_until_it_
 def told(rig: Rig) -> int:
     """Return the events about an unreadable provider, except those about a slow initial list."""
     words = rig.condition("SpotScheduleResolved")["message"]
-    return sum(event["note"] == words for event in rig.events("ProviderUnreadable"))
+    # An event hides the query of the conversion webhook's URL.
+    return sum(event["note"] == redact(words) for event in rig.events("ProviderUnreadable"))
 
 
 def unreadable(port: int) -> float:

@@ -29,7 +29,7 @@ POOL = {"kind": "Pool", "name": "gpu"}
         ("target", {"targetRef": POOL}, None),
         ("target", {"targetRef": POOL | {"uid": "u"}, "readyReplicas": 2}, ("Pool", "gpu", None, 2)),
         ("counts", {"ready": 1}, None),
-        ("counts", {"hosts": 3, "wanted": 2, "ready": True}, (3, 2, 0, 0)),
+        ("counts", {"hosts": 3, "wanted": 2, "ready": True}, (3, 2, 0, 0, 0)),
         ("trouble", {"trouble": "much"}, []),
         ("trouble", {"trouble": [{"name": "a", "reason": 1}]}, [("a", "", "")]),
         ("refusal", {}, None),

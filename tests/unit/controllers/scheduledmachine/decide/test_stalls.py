@@ -73,4 +73,4 @@ def test_a_provider_has_more_time_to_remove_what_it_has_provisioned(age, complai
 )
 def test_removing_a_finalizer_is_advised_only_for_a_remote_machine_without_a_host(hostless, finalizer, advised):
     plan = removing(90, Complaint(hostless=hostless), finalizers=("a", finalizer))
-    assert ("/metadata/finalizers/1" in plan.message) is advised
+    assert any("/metadata/finalizers/1" in repair.command for repair in plan.repairs) is advised

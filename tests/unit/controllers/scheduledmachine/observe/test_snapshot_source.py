@@ -24,7 +24,7 @@ WEB, START = obj(uid=UID), 1000
 class SharedOldServer:
     """The server of the spec is free. The one that existing objects were made for is in use under another name."""
 
-    def others(self, key, server, made, now):
+    def others(self, key, server, made, now, former_names):
         return ALONE if made is None else replace(ALONE, in_use="another name has it")
 
 
