@@ -25,6 +25,7 @@ REAL_ONLY: dict[str, str] = {
         "test_it_runs_under_its_own_role_and_survives_a_change_of_its_storage_version",
     ),
     **_of("test_ui.py", "RBAC, and reviews of tokens and rights"),
+    **_of("test_polling_provider.py", "RBAC", "test_its_roles_allow_no_other_secret"),
     **_of(
         "test_admission.py",
         "the micro sign in CEL's durations",
@@ -63,6 +64,7 @@ REAL_ONLY: dict[str, str] = {
         "test_administrator_holds.py",
         "admission policies, and the log of the manager's process",
         "test_nothing_is_created_until_the_policy_is_bound",
+        "test_an_unbound_owners_policy_is_reported_and_stops_no_lending",
         "test_nothing_is_created_while_the_controller_policy_names_another_account",
         "test_a_binding_that_is_deleted_shows_and_holds_back_the_next_creation",
         "test_an_annotation_on_the_lease_stops_everything_but_the_kill_switch",

@@ -4,7 +4,9 @@ from __future__ import annotations
 
 from typing import Any, Final
 
-from fivespot.runtime.errors import FivespotError, ProtocolError
+from fivespot.runtime._redaction import redact
+from fivespot.runtime.errors import AlreadyExistsError, FivespotError, ProtocolError
+from fivespot.runtime.objects import Condition, replace
 from fivespot.runtime.telemetry.logs import error_text
 
 _LONGEST: Final = 1000
@@ -12,6 +14,10 @@ _LONGEST: Final = 1000
 
 class MisuseError(TypeError, ValueError):
     """A user's function broke a rule of the runtime. The text names the remedy, and holds nothing secret."""
+
+
+class NameTakenError(AlreadyExistsError):
+    """Another object has the name of a child. The text has only names, in a command that redaction would break."""
 
 
 def explain(error: BaseException, *expected: type[Exception]) -> str:
@@ -23,6 +29,15 @@ def explain(error: BaseException, *expected: type[Exception]) -> str:
         # Its own text has several lines, and quotes the input.
         problems = cause.errors()
         text = "; ".join(f"{'.'.join(map(str, each['loc']))}: {each['msg']}".removeprefix(": ") for each in problems)
+        text = redact(text)
+    elif isinstance(error, NameTakenError):
+        text = str(error)
     else:
         text = error_text(error)
     return " ".join(text.split())[:_LONGEST]
+
+
+def redact_condition(condition: Condition) -> Condition:
+    """Return a user's condition without credentials: its message may quote an error that the function caught."""
+    message = redact(condition.message, failure=condition.status != "True")
+    return condition if message == condition.message else replace(condition, message=message)
