@@ -467,14 +467,18 @@ class LifeDay:
     async def _carry(self, lasts, *, linked):
         """Replace every object by a copy, as a move to another management cluster does, or a restore into one."""
         random, backup = self._random, Backup(self._cluster, self.notes)
+        if backup.at_rest():
+            # The manager may still act on an edit of this instant. What it creates must not survive the restore.
+            await self._attend(False)
+            backup = Backup(self._cluster, self.notes)
         if not backup.at_rest():
+            await self._attend(("outage",) not in self._in_force)
             if self._now < END - 600:
                 self._at(self._now + 70, partial(self._carry, lasts, linked=linked))
             return
         guard = "paused" if linked else random.choice(("paused", "no manager", "nothing", "nothing"))
         self._note("move" if linked else "restore", f"guarded by: {guard}")
         self.notes.arriving.record(self._now, True)
-        await self._attend(False)
         if guard == "paused":
             self._in_force.add(("paused for a move",))
             await self._freeze(True)

@@ -24,6 +24,7 @@ DAYS = {
 }
 RARE_DAYS = {
     1200051: "a composite opens on the status of a silent provider whose close has passed",
+    1200375: "a host is listed in the instant of a restore, beside a name with the kill switch",
 }
 
 
