@@ -30,7 +30,7 @@ from typing import Final
 import msgspec
 
 from fivespot.api import Reason, names
-from fivespot.contract import EffectiveVerdict, Resolution, Resolved
+from fivespot.contract import EffectiveVerdict, Resolution, Resolved, Unresolved
 from fivespot.contract.guard import StopCause
 from fivespot.contract.handback import announced_close
 from fivespot.runtime.objects import Head, replace
@@ -95,6 +95,8 @@ class HostFacts(msgspec.Struct, frozen=True, kw_only=True):
     server: Server | None
     """The server that the spec names. The Machine's own mark outranks it."""
     pooled: bool
+    former_name: bool
+    """The ScheduledMachine was deleted, or its set has removed it."""
     schedule: Resolution
     verdict: EffectiveVerdict
     booked_from: datetime | None
@@ -246,9 +248,12 @@ def _current_report(facts: HostFacts) -> Resolved | None:
 
 
 def _window_is_over(evidence: HostStatus, facts: HostFacts) -> bool:
-    """Whether the schedule has closed, perhaps while no manager ran. One that says nothing has not."""
+    """Whether the schedule has closed, perhaps while no manager ran. A living name waits for its report."""
     if facts.verdict.known and not facts.verdict.active:
         return True
+    if facts.former_name and isinstance(facts.schedule, Unresolved):
+        # Nobody repairs the schedule of a removed member, so waiting for it would block the server for good.
+        return evidence.window_close is not None and evidence.window_close <= facts.now
     report = _current_report(facts)
     if report is None:
         return False

@@ -202,7 +202,8 @@ async def test_a_new_address_lifts_the_block_only_of_a_living_name_or_of_another
 
 @pytest.mark.virtual_time
 @pytest.mark.contract("D9.4")
-async def test_a_take_back_on_the_host_outlasts_a_rename_until_the_window_closes():
+@pytest.mark.parametrize("loses_schedule", [False, True])
+async def test_a_take_back_on_the_host_outlasts_a_rename_until_the_window_closes(loses_schedule):
     async with nights.lent() as night:
         old = night.rig
         await old.cluster.install(scheduledmachineset.definition())
@@ -212,6 +213,8 @@ async def test_a_take_back_on_the_host_outlasts_a_rename_until_the_window_closes
             night.host.take_back()
             await night.until(7)
             lab.edit(hosts=[{"name": "new"}])
+            if loses_schedule:
+                old.edit(schedule={"name": "retired"})
             await night.until(10)
             assert (old.named("new").is_up, trouble(lab)) == (False, {"new": "ServerTakenBack", old.name: "MemberKept"})
             await night.until(35)

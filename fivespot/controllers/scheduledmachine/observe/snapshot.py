@@ -23,6 +23,7 @@ from fivespot.lending.control_inputs import (
 )
 from fivespot.lending.controls import HOLD, Ruling, Want
 from fivespot.lending.deadline import NO_DEADLINE, Deadline, DeadlineFacts, DeadlineTerms, deadline_of
+from fivespot.lending.former_names import is_former_name
 from fivespot.lending.host import NO_EVIDENCE, Host, HostFacts, follow_host
 from fivespot.lending.host_time import HostTimeFacts
 from fivespot.lending.ownership import machine_is_ours, machine_is_restored, machine_was_ours
@@ -300,6 +301,7 @@ class Snapshot(msgspec.Struct, frozen=True, dict=True):
             infrastructure=next((child.head for child in self.ours if child.role is ChildRole.INFRASTRUCTURE), None),
             server=self.spec.server,
             pooled=self.spec.pooled,
+            former_name=is_former_name(self.head),
             schedule=self.world.resolution,
             verdict=self.verdict,
             booked_from=self.stored.booked_from,
