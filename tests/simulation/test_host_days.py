@@ -26,6 +26,7 @@ RARE_DAYS = {
     1200051: "a composite opens on the status of a silent provider whose close has passed",
     1200375: "a host is listed in the instant of a restore, beside a name with the kill switch",
     1200437: "a host is taken back and moves to another set while its schedule is misspelt",
+    1200475: "a guarded Machine is deleted in the instant of its join",
 }
 
 

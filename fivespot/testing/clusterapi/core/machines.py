@@ -209,6 +209,11 @@ class MachineCore:
             await self._tracker.adopt(found, owner_reference(MACHINES, obj), body["spec"]["clusterName"])
         externals = _external(bootstrap, read_bootstrap), _external(infrastructure, read_infrastructure)
         machine = self._snapshot(obj.head, body, cluster, *externals)
+        tearing_down = infrastructure.obj is None or infrastructure.obj.head.deleting
+        if machine.infrastructure.usable and not tearing_down and not machine.spec.get("providerID"):
+            # Cluster API also follows a join that ends after the Machine's deletion has begun.
+            obj = await self._copy_provider_values(obj, machine)
+            machine = self._snapshot(obj.head, obj.decode(), cluster, *externals)
         if machine.node is not None:
             await self._mark_node(obj, machine)
         step = next_deletion_step(machine, drained=False, now=self._clock.now())
