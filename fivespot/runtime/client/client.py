@@ -3,9 +3,7 @@
 from __future__ import annotations
 
 import enum
-from collections import deque
 from collections.abc import Callable, Mapping
-from contextvars import ContextVar
 from typing import TYPE_CHECKING, Any, Final, Protocol
 from urllib.parse import parse_qsl, urlsplit
 
@@ -25,6 +23,7 @@ from .reader import REQUEST_LIMITS, WATCH_LIMITS, Reader
 from .requests import create_request, delete_request, demanded_version, encode_body, json_headers, update_request
 from .responses import Propagation, WriteObserver, as_observer, decode_object, decode_status, is_kind, is_removed
 from .retry import Repeat, RetryPolicy
+from .run_writes import run_writes
 from .sender import Sender
 from .transport import Limits, Request, Transport
 
@@ -35,45 +34,6 @@ if TYPE_CHECKING:
 _APPLY: Final = "application/apply-patch+yaml"
 _JSON: Final = "application/json"
 _SCALE: Final = {"apiVersion": "autoscaling/v1", "kind": "Scale"}
-
-
-class TrackedWrite(Protocol):
-    """Receives the outcome of one write."""
-
-    def end(self) -> None:
-        """The request has ended, with a response or without."""
-        ...
-
-    def changed(self, name: str, /) -> None:
-        """The write has changed the object of that name."""
-        ...
-
-
-class WriteTracker(Protocol):
-    """Hears of a write before it is sent, because the watch may report it before the response arrives."""
-
-    def begin_write(self, resource: Resource, key: Key, subresource: str, /) -> TrackedWrite: ...
-
-
-class RunWrites:
-    """What the run of a controller has written.
-
-    :ivar statuses: the objects whose status it has tried to write.
-    :ivar updates: of its last conditional writes, the uid and the resourceVersions before and after; 0 before a create.
-    :ivar tracker: set for a run that may be part of a loop.
-    """
-
-    def __init__(self) -> None:
-        self.statuses: dict[Key, Resource] = {}
-        self.updates: deque[tuple[str, int, int]] = deque(maxlen=32)
-        self.tracker: WriteTracker | None = None
-
-    def clear(self) -> None:
-        self.statuses.clear()
-        self.updates.clear()
-
-
-run_writes: ContextVar[RunWrites | None] = ContextVar("run_writes", default=None)
 
 
 class WriteResult(enum.Enum):

@@ -12,8 +12,8 @@ from typing import TYPE_CHECKING, Any, Final, Generic, TypeVar
 import structlog
 
 from fivespot.runtime._explain import explain
-from fivespot.runtime.client.client import run_writes
 from fivespot.runtime.client.reader import read_by_name
+from fivespot.runtime.client.run_writes import run_writes
 from fivespot.runtime.errors import (
     AlreadyExistsError,
     ApiError,

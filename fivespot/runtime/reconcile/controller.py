@@ -12,7 +12,7 @@ import structlog
 
 from fivespot._deprecated import renamed
 from fivespot.runtime.cache import Informer
-from fivespot.runtime.client.client import RunWrites
+from fivespot.runtime.client.run_writes import RunWrites
 from fivespot.runtime.clock import Clock, Random
 from fivespot.runtime.errors import FivespotError
 from fivespot.runtime.objects import Change, ChangeType, GroupKind, Key, KindState, Object, Resource

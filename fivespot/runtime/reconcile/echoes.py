@@ -13,7 +13,7 @@ from __future__ import annotations
 
 from typing import Final, NamedTuple
 
-from fivespot.runtime.client.client import RunWrites
+from fivespot.runtime.client.run_writes import RunWrites
 from fivespot.runtime.objects import Change, ChangeType, GroupKind, Key
 
 from .triggers import Predicate, dropped_writers, generation_or_metadata_changed

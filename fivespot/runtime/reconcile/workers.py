@@ -9,7 +9,7 @@ from typing import Any
 
 import structlog
 
-from fivespot.runtime.client.client import RunWrites, run_writes
+from fivespot.runtime.client.run_writes import RunWrites, run_writes
 from fivespot.runtime.errors import QueueShutDownError
 from fivespot.runtime.objects import Key, current_writer
 from fivespot.runtime.workqueue import WorkQueue

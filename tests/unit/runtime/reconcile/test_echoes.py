@@ -26,7 +26,7 @@ from fivespot.runtime import (
     merge_patch,
     not_written_by,
 )
-from fivespot.runtime.client.client import run_writes
+from fivespot.runtime.client.run_writes import run_writes
 from fivespot.testing.cluster import EmbeddedCluster
 from fivespot.testing.faults import Latency, Reset, Rule
 
