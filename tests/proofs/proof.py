@@ -39,11 +39,13 @@ class Result:
     :param facts: what was run, as rows of a table.
     :param failures: one line each, with the command that repeats it; none means that the proof passed.
     :param sections: more for the page, as Markdown by heading.
+    :param summary: a sentence for the manual's table, which shows it only if there is no failure.
     """
 
     facts: Sequence[tuple[str, str]]
     failures: Sequence[str] = ()
     sections: Mapping[str, str] = field(default_factory=dict)
+    summary: str = "It passes."
 
 
 @dataclass(frozen=True)
