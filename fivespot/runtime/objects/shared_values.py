@@ -32,9 +32,18 @@ share_string: Final[Callable[[str], str]] = _Strings().__getitem__
 _maps: dict[int, dict[str, str]] = {}
 
 
-def share(word: str) -> str:
-    """Return the copy of a string that others hold already, or the string itself."""
-    return share_string(word)
+class _Share:
+    """Return the copy of a string that others hold already, or the string itself.
+
+    Programs may rely on two things: the argument may be passed by name, and a class that stores ``share`` does not bind it
+    as a method. A function allows only the first, and :data:`share_string` only the second.
+    """
+
+    def __call__(self, word: str) -> str:
+        return share_string(word)
+
+
+share: Final = _Share()
 
 
 def share_map(pairs: dict[str, str]) -> dict[str, str]:

@@ -66,7 +66,7 @@ def test_words_that_are_made_up_without_end_are_not_kept_for_ever() -> None:
     """A table that is keyed by generated names must not grow with each of them."""
     first, again = (msgspec.json.decode(b'"a-name-that-lasts"') for _ in range(2))
     assert first is not again
-    assert share(first) is share(word=again)
+    assert share(first) is share(word=again) is type("Reader", (), {"intern": share})().intern(again)
     gc.collect()
     tracemalloc.start()
     try:
