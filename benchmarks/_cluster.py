@@ -20,11 +20,11 @@ Json = dict[str, Any]
 
 
 @contextmanager
-def installed() -> Iterator[tuple[ControlPlane, Account]]:
-    """Start a control plane with the shipped manifests; yield it with the manager's account."""
+def installed(*definitions: Json) -> Iterator[tuple[ControlPlane, Account]]:
+    """Start a control plane with the shipped manifests and further CRDs; yield it with the manager's account."""
     # Under the tests' limit, kube-apiserver collects garbage without pause once it holds some thousand machines.
     os.environ.setdefault("GOMEMLIMIT", str(os.sysconf("SC_PHYS_PAGES") * os.sysconf("SC_PAGE_SIZE") // 2))
-    with ControlPlane(crds=read_crds(MANIFESTS / "crds")) as plane:
+    with ControlPlane(crds=[*read_crds(MANIFESTS / "crds"), *definitions]) as plane:
         install(plane)
         token = plane.service_account_token(SYSTEM_NAMESPACE, SERVICE_ACCOUNT)
         yield plane, Account(plane.url, plane.ca_file.read_bytes(), token)

@@ -118,14 +118,10 @@ def pod(build: Build, account: Account) -> Iterator[tuple[Path, dict[str, str]]]
 
 
 @contextlib.contextmanager
-def running(build: Build, account: Account, *arguments: str, record: Path | None = None) -> Iterator[MeasuredManager]:
-    """Run ``fivespot manager`` as in a pod, and enter once it is ready.
-
-    :param record: the file for its requests, which ``_replay`` can send again.
-    """
+def running(build: Build, account: Account, *arguments: str) -> Iterator[MeasuredManager]:
+    """Run ``fivespot manager`` as in a pod, and enter once it is ready."""
     with pod(build, account) as (folder, environ):
-        module = ["benchmarks._replay", "record", str(record)] if record else ["benchmarks._pod"]
-        command = [build.python, "-m", *module, str(folder), "manager", "--bind-address=127.0.0.1"]
+        command = [build.python, "-m", "benchmarks._pod", str(folder), "manager", "--bind-address=127.0.0.1"]
         command += ["--metrics-port=0", "--health-port=0", *arguments]
         log = folder / "log"
         with log.open("wb") as out, subprocess.Popen(command, cwd=build.checkout, stderr=out, env=environ) as process:

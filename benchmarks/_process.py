@@ -21,6 +21,23 @@ def cpu_seconds(pid: int) -> float:
     return time.clock_gettime(~pid << 3 | 2)
 
 
+def memory(pid: int, field: str = "VmRSS") -> float:
+    """Return a field of ``/proc/PID/status`` in MiB."""
+    status = Path(f"/proc/{pid}/status").read_text()
+    return int(status.partition(f"{field}:")[2].split()[0]) / 1024
+
+
+def wait_idle(pid: int) -> None:
+    """Wait until a process uses next to no CPU time."""
+
+    def idle() -> bool:
+        before = cpu_seconds(pid)
+        time.sleep(_IDLE_WINDOW)
+        return cpu_seconds(pid) - before < _IDLE_CPU
+
+    eventually(idle, PATIENCE, what="an idle process", poll=0.001)
+
+
 class MeasuredProcess:
     """A running program and the file of its log."""
 
@@ -40,15 +57,8 @@ class MeasuredProcess:
 
     def memory(self, field: str = "VmRSS") -> float:
         """Return a field of ``/proc/PID/status`` in MiB."""
-        status = Path(f"/proc/{self._process.pid}/status").read_text()
-        return int(status.partition(f"{field}:")[2].split()[0]) / 1024
+        return memory(self._process.pid, field)
 
     def wait_idle(self) -> None:
         """Wait until it uses next to no CPU time."""
-
-        def idle() -> bool:
-            before = self.cpu
-            time.sleep(_IDLE_WINDOW)
-            return self.cpu - before < _IDLE_CPU
-
-        eventually(idle, PATIENCE, what="an idle process", poll=0.001)
+        wait_idle(self._process.pid)

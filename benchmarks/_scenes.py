@@ -14,8 +14,6 @@ from fivespot.api import names
 from fivespot.contract.history_update import Facts, advance
 from fivespot.controllers.scheduledmachine.decide.children import build_embedded, build_machine
 
-from ._bodies import encoded_machine
-
 CREATED = "2026-01-01T00:00:00Z"
 NAMESPACES = 50
 _NIGHT = ((-60, True, False, True), (-55, True, True, True), (600, False, False, True), (610, False, False, False))
@@ -36,17 +34,6 @@ class Collection:
     count: int
     make: Make
     number: Callable[[str], int]
-
-
-def _machines(count: int) -> dict[str, Collection]:
-    """Return a scene of Machines only."""
-    mark = 77_777
-    template = encoded_machine(mark, 1).replace(b"team-27", b"team-7")
-
-    def make(number: int) -> bytes:
-        return template.replace(b"77777", b"%05d" % number)
-
-    return {"/apis/cluster.x-k8s.io/v1beta2/machines": Collection(count, make, _number)}
 
 
 def fleet(count: int, history: Json | None = None) -> dict[str, Collection]:
@@ -88,7 +75,6 @@ def _old_fleet(count: int) -> dict[str, Collection]:
 
 
 SCENES: Mapping[str, Callable[[int], dict[str, Collection]]] = {
-    "machines": _machines,
     "fleet": fleet,
     "old fleet": _old_fleet,
 }

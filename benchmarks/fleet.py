@@ -15,12 +15,14 @@ from ._report import Row, parser, progress, report
 from ._scenes import NAMESPACES
 from ._server import RENEWALS, send, serving_tls
 
+_FLAGS = ("--controllers=scheduledmachine", "--enable-leader-election")
+
 
 def measure(build: Build, count: int) -> Iterator[Row]:
     """Yield a row for the start, and one for each flip."""
     with (
         serving_tls("fleet", count) as account,
-        running(build, account, "--controllers=scheduledmachine", "--enable-leader-election") as manager,
+        running(build, account, *_FLAGS) as manager,
     ):
         before = 0.0
         for step, phase in (("start", "Active"), ("off", "Inactive"), ("on", "Active")):
@@ -41,6 +43,14 @@ def measure(build: Build, count: int) -> Iterator[Row]:
             }
 
 
+def measure_with_history(build: Build, count: int) -> Row:
+    """Return the row of a start with machines that have been lent every night for over a year."""
+    progress(step := f"{build}: start with full histories")
+    with serving_tls("old fleet", count) as account, running(build, account, *_FLAGS) as manager:
+        cpu = manager.settle("Active", count)
+        return {"step": step, "CPU s": cpu, "MiB": manager.memory(), "peak MiB": manager.memory("VmHWM")}
+
+
 def _set_schedules(account: Account, count: int, *, active: bool) -> None:
     for number in range(min(count, NAMESPACES)):
         path = f"/apis/{names.PROVIDER_GROUP}/v1alpha1/namespaces/team-{number}/playeds/s-{number:05}/status"
@@ -53,6 +63,7 @@ def main() -> None:
     add_build_options(options)
     given = options.parse_args()
     rows = [row for build in builds(given) for row in measure(build, given.machines)]
+    rows += [measure_with_history(build, given.machines) for build in builds(given)]
     report(given, f"{given.machines} ScheduledMachines and {3 * given.machines} children", rows)
 
 

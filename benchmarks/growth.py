@@ -4,7 +4,7 @@ Memory is the peak of what Python allocates during the measured part, from a run
 Controllers run on the embedded cluster in virtual time, whose work is included.
 
 In "flip" and "deep" each composite keeps its number of members at both sizes. In "dense" it refers to the whole level
-below it, so the references grow much faster than the composites: compare its ratios with the column "input".
+below it, so the references grow much faster than the composites: compare its ratios with the column "input ratio".
 """
 
 from __future__ import annotations
@@ -91,7 +91,7 @@ def _row(name: str, repeat: int) -> Row:
     return {
         "case": name,
         "size": f"{usual} {unit}",
-        "input": inputs[10 * usual] / inputs[usual],
+        "input ratio": inputs[10 * usual] / inputs[usual],
         **times,
         "KiB": little,
         "KiB x10": much,

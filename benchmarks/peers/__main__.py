@@ -79,9 +79,7 @@ def _measure(programs: Sequence[Program], given: argparse.Namespace) -> dict[str
 
 def _arguments() -> argparse.Namespace:
     options = parser("peers", __doc__)
-    options.epilog = (
-        "The peers are built at the first run; kube-rs needs cargo. `./dev bench charts FILE` draws the JSON output."
-    )
+    options.epilog = "The peers are built at the first run; kube-rs needs cargo."
     for flag, default, meaning in (
         ("--objects", 1000, "objects that flip together"),
         ("--rounds", 3, "turns of each program at each size"),

@@ -1,8 +1,4 @@
-"""Months of schedules in seconds: the whole system, with every phase of a Machine, in virtual time.
-
-Small enough for every run of the tests; ``./dev bench simulation`` measures a month of a hundred machines and a day of
-a thousand.
-"""
+"""Months of schedules in seconds: the whole system, with every phase of a Machine, in virtual time."""
 
 from __future__ import annotations
 
