@@ -43,7 +43,8 @@ def controller_runtime(budget: Budget) -> Result:
             failures += [f"`pkg/{suite}`: {_describe(each)}" for each in failed]
     passed = f"{sum(row[1] for row in rows)} of {sum(row[2] for row in rows)}"
     facts = [("controller-runtime", module["Version"]), ("Specs passed", passed)]
-    return Result(facts, failures, {"Suites": table(("Suite", "Passed", "Specs"), rows)})
+    sections = {"Suites": table(("Suite", "Passed", "Specs"), rows)}
+    return Result(facts, failures, sections, f"{passed} specs of {module['Version']} pass.")
 
 
 def _build(folder: Path) -> Any:

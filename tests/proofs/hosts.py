@@ -54,7 +54,8 @@ def hosts(budget: Budget) -> Result:
         outcomes = [outcome for night in pool.map(_play, _NIGHTS) for outcome in night]
     facts = [("Cases", str(len(outcomes))), ("Seconds", f"{time.monotonic() - began:.0f}")]
     facts += [(outcome.case, "; ".join(outcome.findings)) for outcome in outcomes]
-    return Result(facts, [f"{outcome.case}: {outcome.failure}" for outcome in outcomes if outcome.failure])
+    failures = [f"{outcome.case}: {outcome.failure}" for outcome in outcomes if outcome.failure]
+    return Result(facts, failures, summary=f"All {len(outcomes)} cases pass.")
 
 
 def _play(night: _Night) -> list[Outcome]:

@@ -21,7 +21,7 @@ class Budget:
     """The limits of one run.
 
     :param seconds: of real time; nothing is started afterwards.
-    :param cases: the most days, answers, freezes or mutants to run; None for as many as the time allows.
+    :param cases: the most days, answers or freezes to run; None for as many as the time allows.
     :param resume: skip the days and answers that passed in the last run.
     """
 

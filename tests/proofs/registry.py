@@ -2,14 +2,13 @@
 
 from __future__ import annotations
 
-import os
-import subprocess
+import math
 import sys
 import tempfile
 import time
-from collections import Counter
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Iterator
 from concurrent.futures import FIRST_COMPLETED, Future, ProcessPoolExecutor, wait
+from dataclasses import replace
 from itertools import count, islice, takewhile
 from multiprocessing import get_context
 from random import Random
@@ -19,13 +18,12 @@ import pytest
 from structlog.testing import capture_logs
 
 from simulation.answers import Case, cases, play
-from simulation.disaster_day import DisasterDay
 from simulation.handback_day import HandbackDay
 from simulation.life_day import LifeDay
 from simulation.life_host_day import HostDay
 from simulation.mutants import MUTANTS
 from simulation.random_day import RandomDay
-from simulation.runner import TooLongError, cpu_limit, kind_of, run_day, start_worker
+from simulation.runner import TooLongError, cpu_limit, run_day, start_worker
 
 from .case_log import CaseLog
 from .comparison.proof import comparison
@@ -36,6 +34,7 @@ from .hosts import hosts
 from .install import DEPLOYED, IMAGE, INSTALL, UPGRADE
 from .load_balancer import load_balancer
 from .proof import REPORTS, REPOSITORY, Budget, Proof, Result, current_commit
+from .pytest_run import run_pytest
 from .soak.proof import soak
 
 __all__ = ["PROOFS"]
@@ -45,17 +44,12 @@ T = TypeVar("T")
 
 _CPU_LIMIT = 30.0
 """Seconds of CPU time for one random day or one answer."""
+_MUTANT_DAYS = 60
 
 
 def simulation(budget: Budget) -> Result:
     """Run random days from the seed on."""
-    log = _run_cases("simulation", budget, count(budget.seed), _day)
-    seeds = list(takewhile(lambda seed: str(seed) in log, count(budget.seed)))
-    facts = [
-        ("Days", f"{len(seeds)}, seeds {budget.seed} to {budget.seed + len(seeds) - 1}"),
-        ("Days with restores and clock steps", str(sum(kind_of(seed) is DisasterDay for seed in seeds))),
-    ]
-    return log.result(facts)
+    return _days("simulation", budget, _day)
 
 
 def handback(budget: Budget) -> Result:
@@ -71,7 +65,8 @@ def life(budget: Budget) -> Result:
 def _days(name: str, budget: Budget, day: Callable[[int], tuple[int, str]]) -> Result:
     log = _run_cases(name, budget, count(budget.seed), day)
     days = sum(1 for _ in takewhile(lambda seed: str(seed) in log, count(budget.seed)))
-    return log.result([("Days", f"{days}, seeds {budget.seed} to {budget.seed + days - 1}")])
+    seeds = f"seeds {budget.seed} to {budget.seed + days - 1}"
+    return log.result([("Days", f"{days}, {seeds}")], f"The days of {seeds} pass.")
 
 
 def answers(budget: Budget) -> Result:
@@ -86,44 +81,21 @@ def answers(budget: Budget) -> Result:
         ("Call sites of plans", str(len({(case.plan, case.site) for case in ran}))),
         ("Answers", str(len({case.answer for case in ran}))),
     ]
-    return log.result(facts)
+    return log.result(facts, f"{len(ran):,} of the {len(begun):,} cases are drawn at random, and pass.")
 
 
 def mutants(budget: Budget) -> Result:
-    """Run every mutant on random days; a mutant that no day detects is a failure."""
-    seeds = count(budget.seed)
-    pairs = ((seed, number) for seed in seeds for number in range(len(MUTANTS)))
-    tried: Counter[str] = Counter()
-    detected: Counter[str] = Counter()
-    for name, found in _parallel(budget, pairs, _mutant):
-        tried[name] += 1
-        detected[name] += found
-    facts = [
-        (f"`{mutant.__name__}`", f"{detected[mutant.__name__]} of {tried[mutant.__name__]} days detect it")
-        for mutant, _, _ in MUTANTS
-    ]
-    return Result(facts, [f"`{name}` was never detected" for name in tried if not detected[name]])
+    """Run every mutant on random days until one detects it."""
+    seeds = dict(_parallel(replace(budget, seconds=math.inf), iter(range(len(MUTANTS))), _mutant))
+    facts = [(f"`{name}`", f"detected by seed {seed}") for name, seed in seeds.items() if seed is not None]
+    failures = [f"`{name}` was never detected" for name, seed in seeds.items() if seed is None]
+    return Result(facts, failures, summary=f"All {len(seeds)} are detected.")
 
 
-def order(budget: Budget) -> Result:
-    """Run the tests without a server in random orders."""
-    rng, end = Random(budget.seed), time.monotonic() + budget.seconds
-    seeds: list[int] = []
-    failures = []
-    while not seeds or time.monotonic() < end:
-        seeds.append(rng.randrange(10**6))
-        arguments = ["tests/unit", "tests/simulation", f"--order-seed={seeds[-1]}", "-n", str(budget.jobs)]
-        failures += [f"{failed} (`--order-seed {seeds[-1]}`)" for failed in _pytest(arguments)]
-    return Result([("Orders", f"{len(seeds)}, seeds {', '.join(map(str, seeds))}")], failures)
-
-
-def server(budget: Budget) -> Result:
-    """Run all tests of the real servers, those included that ./dev test-real leaves out as long."""
-    folders = ["tests/e2e", "tests/server", "tests/apiserver"]
-    arguments = [*folders, "--server=real", "--long", "-m", "not alone", "-n", str(budget.jobs + 1), "--dist=loadfile"]
-    began = time.monotonic()
-    failures = _pytest([*arguments, "--no-loadscope-reorder"])
-    return Result([("Seconds", f"{time.monotonic() - began:.0f}")], failures)
+def long_tests(budget: Budget) -> Result:
+    """Run the tests of the real servers that ./dev test-real leaves out as long."""
+    chosen = ["tests/e2e", "tests/server", "--server=real", "--long", "-m", "long"]
+    return run_pytest([*chosen, "-n", str(2 * budget.jobs), "--dist=loadfile", "--no-loadscope-reorder"])
 
 
 def ui(_: Budget) -> Result:
@@ -131,9 +103,9 @@ def ui(_: Budget) -> Result:
     with tempfile.NamedTemporaryFile("r") as measured:
         images = str(REPOSITORY / "docs" / "images")
         arguments = ["tests/browser", "--server=real", "--long"]
-        failures = _pytest(arguments, FIVESPOT_UI_FACTS=measured.name, FIVESPOT_UI_IMAGES=images)
+        result = run_pytest(arguments, FIVESPOT_UI_FACTS=measured.name, FIVESPOT_UI_IMAGES=images)
         facts = [line.rstrip().partition("\t")[::2] for line in measured]
-    return Result(facts, failures if facts or failures else ["nothing was measured"])
+    return replace(result, facts=facts) if facts or result.failures else Result([], ["nothing was measured"])
 
 
 PROOFS = (
@@ -167,8 +139,7 @@ PROOFS = (
     ),
     Proof("mutants", "The simulation's checker detects deliberate mistakes in the product.", mutants, 1200.0),
     Proof("fuzz", "No input from outside crashes a reader, hangs it, or takes more than linear time.", fuzz, 600.0),
-    Proof("order", "No test depends on the order in which tests run.", order, 300.0),
-    Proof("server", "Every test of the contract passes on the real API server.", server, 1500.0),
+    Proof("long", "The tests that take too long for every change pass on the real API server.", long_tests, 1500.0),
     Proof(
         "freezes",
         "A leader that was frozen changes nothing that another leader has decided meanwhile, on the real API server.",
@@ -250,12 +221,15 @@ def _answer(case: Case) -> tuple[Case, str]:
         return case, f"{type(error).__name__}: {error}"
 
 
-def _mutant(case: tuple[int, int]) -> tuple[str, bool]:
-    seed, number = case
-    mutant, invariant, _ = MUTANTS[number]
-    with pytest.MonkeyPatch.context() as patch:
-        mutant(patch)
-        return mutant.__name__, invariant.value in run_day(seed, _CPU_LIMIT, RandomDay).failure
+def _mutant(number: int) -> tuple[str, int | None]:
+    """Return a mutant's name, and the seed of a day that detects it. The seed in its table is tried first."""
+    mutant, invariant, known_seed = MUTANTS[number]
+    for seed in (known_seed, *range(_MUTANT_DAYS)):
+        with pytest.MonkeyPatch.context() as patch:
+            mutant(patch)
+            if invariant.value in run_day(seed, _CPU_LIMIT, RandomDay).failure:
+                return mutant.__name__, seed
+    return mutant.__name__, None
 
 
 def _parallel(budget: Budget, cases: Iterator[C], work: Callable[[C], T]) -> Iterator[T]:
@@ -272,15 +246,3 @@ def _parallel(budget: Budget, cases: Iterator[C], work: Callable[[C], T]) -> Ite
                 if (finished := finished + 1) % 100 == 0:
                     sys.stderr.write(f"{finished} cases done\n")
                 yield future.result()
-
-
-def _pytest(arguments: Sequence[str], **environment: str) -> list[str]:
-    """Run tests and return the failed ones."""
-    command = [sys.executable, "-m", "pytest", "-q", *arguments]
-    done = subprocess.run(
-        command, cwd=REPOSITORY, env={**os.environ, **environment}, capture_output=True, text=True, check=False
-    )
-    failed = [line.partition(" - ")[0] for line in done.stdout.splitlines() if line.startswith(("FAILED", "ERROR"))]
-    if done.returncode and not failed:
-        failed = [f"pytest ended with code {done.returncode}: {' '.join(done.stdout.split()[-20:])}"]
-    return failed

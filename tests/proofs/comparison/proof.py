@@ -82,7 +82,8 @@ def comparison(budget: Budget) -> Result:
         ("Known differences", str(tally.known.total())),
     ]
     known = table(("Difference", "Exchanges"), tally.known.most_common()) if tally.known else ""
-    return Result(facts, tally.failures, {"Known differences": known})
+    summary = f"{tally.equal.total():,} exchanges are equal, and {tally.known.total():,} show a known difference."
+    return Result(facts, tally.failures, {"Known differences": known}, summary)
 
 
 def _record(target: Target, seed: int) -> list[list[Entry]]:

@@ -99,11 +99,13 @@ def fuzz(budget: Budget) -> Result:
             _explore(fuzzer, CORPUS[name], budget.seed, budget.seconds / len(TARGETS))
             rows.append((name, len(fuzzer.inputs), sum(fuzzer.inputs.values()), fuzzer.pumps))
             failures += [f"{name}: {failure}: `{shown}`" for failure, shown in fuzzer.findings.items()]
+    inputs = sum(row[1] for row in rows)
     facts = [
-        ("Distinct inputs", str(sum(row[1] for row in rows))),
+        ("Distinct inputs", str(inputs)),
         ("Growth checks", str(sum(row[3] for row in rows))),
     ]
-    return Result(facts, failures, {"Targets": table(("Target", "Distinct inputs", "Accepted", "Growth checks"), rows)})
+    sections = {"Targets": table(("Target", "Distinct inputs", "Accepted", "Growth checks"), rows)}
+    return Result(facts, failures, sections, f"It holds for {inputs:,} inputs to {len(rows)} readers.")
 
 
 def _explore(fuzzer: Fuzzer, corpus: Sequence[bytes], seed: int, seconds: float) -> None:

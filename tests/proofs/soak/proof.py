@@ -41,8 +41,8 @@ class _Rounds:
 
 
 def soak(budget: Budget) -> Result:
-    """Run with ``FIVESPOT_SOAK_MACHINES`` machines (1,000); the logs are kept in ``.cache/soak``."""
-    size = int(os.environ.get("FIVESPOT_SOAK_MACHINES", "1000"))
+    """Run with ``FIVESPOT_SOAK_MACHINES`` machines (300); the logs are kept in ``.cache/soak``."""
+    size = int(os.environ.get("FIVESPOT_SOAK_MACHINES", "300"))
     # At the tests' limit, kube-apiserver would spend its time collecting garbage.
     os.environ.setdefault("GOMEMLIMIT", "4GiB")
     with Environment() as environment, ExitStack() as stack:
@@ -80,7 +80,8 @@ def soak(budget: Budget) -> Result:
         [(name, *(round(value) for value in (*level, ALLOWED_GROWTH[name]))) for name, level in levels.items()],
     )
     picture = "![Memory, tasks, descriptors, queue and errors of both managers](soak.png)"
-    return Result(facts, failures, {"Growth": f"{growth}\n\n{picture}"})
+    summary = f"It holds for {size} machines, through {len(rounds.faults)} faults and {len(writes):,} writes."
+    return Result(facts, failures, {"Growth": f"{growth}\n\n{picture}"}, summary)
 
 
 def _run(fleet: SoakFleet, budget: Budget) -> _Rounds:

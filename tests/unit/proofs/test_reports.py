@@ -64,7 +64,7 @@ def test_a_resumed_proof_names_each_commit_and_each_case_that_ever_failed(tmp_pa
         first.add(case, failure)
     second = CaseLog(tmp_path / "log", "new", resume=True)
     second.add("2", "")
-    result = second.result([])
+    result = second.result([], "")
     assert (result.facts, result.failures) == ([("Passed", "1 on old, 1 on new")], ["3: lost"])
     assert "| 2 | old | new |" in result.sections["Cases that failed at first"]
     assert "1" not in CaseLog(tmp_path / "log", "new", resume=False)
