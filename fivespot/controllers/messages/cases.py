@@ -11,6 +11,7 @@ from typing import Final
 
 from msgspec.structs import replace
 
+from fivespot.lending.doubts import ServersInDoubt
 from fivespot.lending.health import Health, Problem, State, doubt_after_deletion
 from fivespot.lending.owner_words import return_problem
 
@@ -65,6 +66,7 @@ def _while_stale(case: Case, now: datetime) -> Case:
 
 def _problem_cases(known: list[Case], servers: list[WatchedServer], now: datetime) -> Iterator[Case]:
     unseen = {case.key: case for case in known}
+    doubts = ServersInDoubt((server.key, server.status) for server in servers)
     for server in servers:
         case = unseen.pop(server.key, None)
         health = server.health_at(now)
@@ -72,7 +74,7 @@ def _problem_cases(known: list[Case], servers: list[WatchedServer], now: datetim
         if problem is not None:
             yield _with_problem(case, server, health, problem, now)
         elif case is not None:
-            yield replace(_with_news(case, _ending(case, server, health), now), mailboxes=server.mailboxes)
+            yield replace(_with_news(case, _ending(case, server, health, doubts), now), mailboxes=server.mailboxes)
     for case in unseen.values():
         yield _with_news(case, News.DELETED, now)
 
@@ -99,6 +101,7 @@ def _with_problem(case: Case | None, server: WatchedServer, health: Health, prob
         due=due,
         detail=_shortened(problem.message),
         status_checksum=server.status_checksum,
+        history_since=server.history_since,
         told=case.told if case is not None else {},
     )
 
@@ -109,17 +112,22 @@ def _shortened(message: str) -> str:
     return f"{message[:_DETAIL_LENGTH].rsplit(' ', 1)[0]} …"
 
 
-def _ending(case: Case, server: WatchedServer, health: Health) -> News | None:
+def _ending(case: Case, server: WatchedServer, health: Health, doubts: ServersInDoubt) -> News | None:
     """Return how a problem has ended that the server no longer has; None while that is not known."""
     # Under a dead controller a missed booking expires, and the problem with it, although nothing has happened.
     if server.status_checksum == case.status_checksum or not health.current:
         return None
     if health.state is State.UP and health.wanted:
         return News.RISK_OVER if case.problem is News.AT_RISK else News.LENT_AGAIN
-    if health.back:
+    if not health.back:
+        return None
+    if server.uid != case.uid:
         # An object that was created anew under the same name knows nothing of the hand-back that went wrong.
-        return News.BACK if server.uid == case.uid else News.DELETED
-    return None
+        return News.DELETED
+    doubt_was_erased = case.problem is News.NOT_CONFIRMED and case.history_since not in ("", server.history_since)
+    if doubt_was_erased or doubts.reported_by(case.namespace, server.identity):
+        return None
+    return News.BACK
 
 
 def _booking_cases(known: list[Case], servers: list[WatchedServer], fleet: Fleet, now: datetime) -> Iterator[Case]:

@@ -59,6 +59,7 @@ class Case(msgspec.Struct, frozen=True, omit_defaults=True):
     :param since: when ``news`` was first seen.
     :param problem: the last one that the server had, with its deadline ``due`` and the controller's words ``detail``.
     :param status_checksum: of the status under which that problem was last seen.
+    :param history_since: when the history in that status began. A status that is erased begins a new one.
     :param told: the problem of which each recipient has heard last. An ending that leaves no doubt removes the entry.
     """
 
@@ -74,6 +75,7 @@ class Case(msgspec.Struct, frozen=True, omit_defaults=True):
     due: datetime | None = None
     detail: str = ""
     status_checksum: int = 0
+    history_since: str = ""
     booking: Booking | None = None
     told: dict[str, News] = {}
 

@@ -18,7 +18,7 @@ from fivespot.lending.health import Health, health_of, with_missed_booking
 from fivespot.lending.host_status import read_unconfirmed
 from fivespot.lending.owners import owners_of
 from fivespot.lending.servers import Server, read_server, server_of
-from fivespot.lending.status import Status, mapping_at
+from fivespot.lending.status import Status, mapping_at, text_at
 from fivespot.runtime.objects import Key, Object, Projection
 
 from .settings import MessageSettings
@@ -78,6 +78,10 @@ class WatchedServer:
     bookings: Mapping[str, tuple[Reclaim, str]]
     deleting: bool
     moved: bool
+
+    @property
+    def history_since(self) -> str:
+        return text_at(mapping_at(self.status.raw, "history"), "since")
 
     def health_at(self, now: datetime) -> Health:
         """Return the health with what only a clock shows: a controller that is dead reports no missed deadline."""

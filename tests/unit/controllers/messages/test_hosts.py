@@ -6,6 +6,7 @@ from contextlib import asynccontextmanager
 
 import pytest
 
+from fivespot.api import names
 from support.messages import post_office
 from support.nights import ADDRESS, lent
 
@@ -65,3 +66,58 @@ async def test_jobs_that_outlast_their_deleted_object_are_told_once_to_everybody
         await night.until(25)
         assert post.counts() == {"chat": 1, OWNER: 1}
         assert all(ADDRESS in message.body for [message] in post.inboxes.values())
+
+
+def confirm(machine):
+    [handback] = machine.status["unconfirmedHandbacks"]
+    machine.annotate({names.ANNOTATION_CONFIRMED: handback["machineUID"]})
+
+
+@pytest.mark.contract("G2.1")
+async def test_a_doubt_that_is_erased_with_its_status_ends_only_with_the_next_lending(tmp_path):
+    async with lent_with_messages(tmp_path, guard=False) as (night, post):
+        night.host.fail("cut off")
+        await night.until(22)
+        night.rig.patch(status=dict.fromkeys(night.rig.status))
+        await night.until(29)
+        assert night.host.running
+        assert post.titles(OWNER) == ["Your server web is not confirmed as back"]
+        night.host.recover()
+        await night.until(35)
+        assert post.titles(OWNER)[1:] == ["Your server web is lent again"]
+
+
+@pytest.mark.contract("G2", "B18.11")
+async def test_a_renamed_server_is_back_only_once_it_is_confirmed_under_its_new_name(tmp_path):
+    async with lent_with_messages(tmp_path, guard=False) as (night, post):
+        night.host.fail("cut off")
+        await night.until(21)
+        night.rig.delete()
+        night.lend("desk", (40, 50), guard=False, owners={"users": [OWNER]})
+        await night.until(25)
+        confirm(night.rig.named("desk"))
+        await night.until(29)
+        assert post.titles(OWNER)[1:] == [
+            "Your server desk is not confirmed as back",
+            "Your server web is deleted from the schedule",
+            "Your server desk is back",
+        ]
+
+
+@pytest.mark.contract("G2.1")
+async def test_a_server_is_not_back_under_one_name_while_it_is_in_doubt_under_another(tmp_path):
+    async with lent_with_messages(tmp_path, guard=False) as (night, post):
+        night.host.fail("cut off")
+        night.rig.edit(owners=None)
+        night.lend("desk", (21, 40), guard=False, owners={"users": [OWNER]})
+        await night.until(22)
+        night.rig.edit(enabled=False)
+        night.rig.pause_cluster(on=True)
+        await night.until(24)
+        night.rig.pause_cluster(on=False)
+        night.rig.named("desk").edit(enabled=False, gracefulShutdownTimeout="0s")
+        await night.until(30)
+        assert post.titles(OWNER) == ["Your server desk is at risk of being late"]
+        confirm(night.rig)
+        await night.until(34)
+        assert post.titles(OWNER)[1:] == ["Your server desk is back"]
