@@ -229,7 +229,7 @@ def test_a_take_back_that_no_close_will_end_has_a_remedy(rig, lab):
 
 
 @pytest.mark.parametrize("old_name_moves", [False, True])
-def test_the_page_of_a_servers_new_name_keeps_the_doubt(rig, lab, old_name_moves):
+def test_the_views_of_a_servers_new_name_keep_the_doubt(rig, lab, old_name_moves):
     lab.lend(guarded=False)
     lab.call(lab.host.fail, "cut off")
     lab.until(23)
@@ -238,6 +238,12 @@ def test_the_page_of_a_servers_new_name_keeps_the_doubt(rig, lab, old_name_moves
     lab.until(25)
     assert "not confirmed" in rig.do(shown(rig.client, rig.namespace, "bench"))["standing"]["title"]
     assert rig.of(SETS, "lab").status["notConfirmed"] == 1
+    answer = rig.json("why bench")
+    assert answer["verdict"] == "NotAsWanted"
+    assert [problem["code"] for problem in answer["health"]["problems"]] == ["NotConfirmed"]
+    rig.run("confirm desk" if old_name_moves else "confirm bench")
+    lab.until(26)
+    assert rig.run("why bench").exit_code == 0
 
 
 def test_unhook_lets_a_deletion_end_without_a_manager_and_leaves_the_hooks_of_others(rig, lab):
