@@ -31,6 +31,8 @@ _PROBLEMS: Final = _Gathering(quiet=timedelta(seconds=20), longest=timedelta(sec
 _ENDINGS: Final = _Gathering(quiet=timedelta(minutes=1), longest=timedelta(minutes=10))
 _SETTLING: Final = timedelta(minutes=1)
 """An ending or the loss of a booking has to last this long. An object that is replaced is missing for a moment."""
+_RESTORE_WAIT: Final = timedelta(minutes=15)
+"""A restore may bring a booking back. That is awaited until ``_OWNERS_WARNING`` before the booking begins."""
 _OWNERS_WARNING: Final = timedelta(hours=1)
 
 _BURST: Final = 6
@@ -91,7 +93,7 @@ def after_delivery(ledger: Ledger, delivered: Owed, now: datetime) -> Ledger:
 def _is_untold(case: Case, recipient: str, now: datetime) -> bool:
     if case.news is None or case.news is case.told.get(recipient):
         return False
-    settled = now - case.since >= _SETTLING
+    settled = now >= _arrival(case)
     if case.news in ENDINGS:
         return settled and (recipient in case.told or case.ends_in_doubt)
     return settled or case.news is not News.BOOKING_LOST
@@ -107,6 +109,9 @@ def _is_due(ledger: Ledger, recipient: str, untold: Sequence[Case], now: datetim
 
 def _arrival(case: Case) -> datetime:
     """Return the instant from which the news may be told."""
+    if case.booking is not None and case.booking.start is not None:
+        time_to_spare = case.booking.start - case.since - _OWNERS_WARNING
+        return case.since + max(_SETTLING, min(_RESTORE_WAIT, time_to_spare))
     return case.since + _SETTLING if case.news in ENDINGS or case.news is News.BOOKING_LOST else case.since
 
 

@@ -348,7 +348,7 @@ async def test_the_author_alone_is_told_once_of_a_booking_that_went_with_its_obj
     lend(rig, 1, ANA, BEN)
     if away:
         await post.start()
-    await post.until(20)
+    await post.until(32)
     assert post.counts() == {ANA: 1}
     assert "09:00 on Tuesday 6 January" in post.inboxes[ANA][0].body
 
@@ -372,5 +372,20 @@ async def test_a_booking_that_was_undone_or_lives_on_is_not_lost(lab, event):
     await post.until(1.5)
     if event in ("restored", "renamed"):
         post.book(lend(rig, 1, ANA, name="desk-1" if event == "renamed" else ""), ANA, 1440, 1500)
-    await post.until(10)
+    await post.until(20)
     assert post.counts() == {}
+
+
+@pytest.mark.contract("G4")
+@pytest.mark.parametrize(("start", "mails"), [(1440, {}), (45, {ANA: 1})], ids=["tomorrow", "within the hour"])
+async def test_a_slow_restore_is_awaited_unless_the_booking_is_near(lab, start, mails):
+    rig, post = lab
+    await rig.running.kill()
+    server = lend(rig, 1, ANA)
+    post.book(server, ANA, start, 1500)
+    await post.until(1)
+    force_delete(server)
+    await post.until(14)
+    post.book(lend(rig, 1, ANA), ANA, start, 1500)
+    await post.until(20)
+    assert post.counts() == mails
