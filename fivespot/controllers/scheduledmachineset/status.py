@@ -215,6 +215,7 @@ def _remarks(snapshot: Snapshot, listed: list[tuple[Host, Member]], kept: list[M
             why = "of a reclaim or kill switch from before release 0.4.0, which keeps no other name of the server down"
         elif member.stopped_on_host:
             why = "its server was taken back on the host, which counts under every name until the window closes"
+            why += "; if it never will, ask the owner and delete this member"
         elif member.claimed(snapshot.now):
             why = "its reclaim, booking or kill switch protects the server under every name for as long as it lasts"
         else:

@@ -19,9 +19,10 @@ from fivespot.contract import (
 from fivespot.contract.late import HANDBACK_OVERDUE, NODE_LOST, NOT_READY_IN_TIME, late_reason
 from fivespot.lending.cluster_api import Known
 from fivespot.lending.controls import CAUSES, Want
+from fivespot.lending.former_names import is_former_name
 from fivespot.lending.health import PATIENCE
 from fivespot.providers.shipped import SHIPPED
-from fivespot.runtime import GroupKind
+from fivespot.runtime import GroupKind, Head
 from fivespot.runtime.objects import rfc3339
 from fivespot.views.explanation.judge import Evaluated
 from fivespot.views.explanation.live import Unread
@@ -79,6 +80,18 @@ def _confirmations(evaluated: Evaluated) -> Iterator[Remedy]:
         )
 
 
+def _end_of_take_back(head: Head) -> Remedy:
+    """Return what ends a take-back on the host whose window has no known close."""
+    if is_former_name(head):
+        advice = "its set has removed it, and no close is known that ends its take-back; ask the owner, then delete it"
+        return Remedy("DeleteMember", advice, f"kubectl -n {head.namespace} delete {_OWN} {head.name}")
+    advice = (
+        "its schedule announces no close, so it stays down until you close and open that schedule; "
+        "ask the owner first, and see which other machines that would hand back"
+    )
+    return Remedy("ReopenSchedule", advice, f"fivespot tree -n {head.namespace}")
+
+
 def _decisions(evaluated: Evaluated) -> Iterator[Remedy]:
     """Yield the decisions of users that can be reverted."""
     snapshot = evaluated.snapshot
@@ -87,6 +100,9 @@ def _decisions(evaluated: Evaluated) -> Iterator[Remedy]:
         yield Remedy("ListBookings", "the deletion waits for these reclaims and bookings", listing)
     if snapshot.head.deleting:
         return
+    host = evaluated.reported.host
+    if host is not None and host.kept_by_owner and host.window_close is None:
+        yield _end_of_take_back(snapshot.head)
     if owner := snapshot.head.labels.get(names.LABEL_SET):
         from fivespot.controllers.scheduledmachineset import stopped_by_set  # noqa: PLC0415 - only members need it
 
@@ -108,13 +124,6 @@ def _decisions(evaluated: Evaluated) -> Iterator[Remedy]:
     if evaluated.plan.want is Want.BOOKED and snapshot.booking is not None:
         listing = f"fivespot reclaim {snapshot.head.namespace}/{snapshot.booking.on or snapshot.head.name} --list"
         yield Remedy("ListBookings", "its server is booked; to see the name that --end=NAME takes", listing)
-    host = evaluated.reported.host
-    if host is not None and host.kept_by_owner and host.window_close is None:
-        advice = (
-            "its schedule announces no close, so it stays down until you close and open that schedule; "
-            "ask the owner first, and see which other machines that would hand back"
-        )
-        yield Remedy("ReopenSchedule", advice, f"fivespot tree -n {snapshot.head.namespace}")
     # A machine that is also disabled would stay down after the end of a reclaim.
     disabled = not snapshot.spec.enabled and evaluated.plan.want in (Want.RECLAIMED, Want.TAKEN_BACK, Want.BOOKED)
     for want in (evaluated.plan.want, *([Want.DISABLED] if disabled else [])):

@@ -228,6 +228,25 @@ def test_a_take_back_that_no_close_will_end_has_a_remedy(rig, lab):
     assert lab.call(lambda: lab.host.running)
 
 
+@pytest.mark.contract("D9.4")
+def test_a_removed_member_whose_take_back_has_no_end_stays_until_it_is_deleted_as_advised(rig, lab):
+    lab.lend(guarded=True)
+    lab.call(lab.host.take_back)
+    rig.of(HOURS, "nights").edit(windows=[{"days": ["mon-sun"], "start": "00:00", "end": "24:00"}])
+    lab.until(7)
+    rig.of(SETS, "lab").edit(hosts=[{"name": "bench"}])
+    lab.desk.edit(schedule={"name": "retired"})
+    lab.until(25)
+    assert rig.named("bench").state("Scheduled") == ("False", "ServerTakenBack")
+    assert "DeleteMember" in [remedy["code"] for remedy in rig.json("why desk")["remedies"]]
+    lab.desk.delete()
+    for minute, enabled in ((26, False), (29, True)):
+        rig.of(HOURS, "nights").edit(enabled=enabled)
+        lab.until(minute)
+    assert lab.desk.find() is None
+    assert lab.call(lambda: lab.host.running)
+
+
 @pytest.mark.parametrize("old_name_moves", [False, True])
 def test_the_views_of_a_servers_new_name_keep_the_doubt(rig, lab, old_name_moves):
     lab.lend(guarded=False)
