@@ -9,6 +9,7 @@ import msgspec
 
 from fivespot.api import ConditionType, Reason
 from fivespot.contract import Resolved, Unreadable, Unresolved, clean
+from fivespot.contract.guard import RECEIPT_WAIT
 from fivespot.contract.handback import announced_close
 from fivespot.contract.late import (
     HANDBACK_AT_RISK,
@@ -254,6 +255,9 @@ def _with_overdue(snapshot: Snapshot, plan: Plan, found: Timeliness) -> Timeline
         due = min(usual, due or usual)
     if snapshot.now < due:
         return replace(found, due=due)
+    if not frozen and (wait_ends := _receipt_awaited_until(snapshot, plan)) is not None:
+        message = f"the machine was kept past {rfc3339(due)}, and the receipt of its host's guard is awaited"
+        return replace(found, condition=Condition(LATE, "True", HELD_PAST_CLOSE, message), due=wait_ends)
     if frozen:
         condition = Condition(
             LATE, "True", HELD_PAST_CLOSE, f"the machine is kept past {rfc3339(due)} by {_frozen_by(snapshot)}"
@@ -261,6 +265,23 @@ def _with_overdue(snapshot: Snapshot, plan: Plan, found: Timeliness) -> Timeline
     else:
         condition = Condition(LATE, "True", HANDBACK_OVERDUE, f"the machine was to be gone by {rfc3339(due)}")
     return replace(found, condition=condition)
+
+
+def _receipt_awaited_until(snapshot: Snapshot, plan: Plan) -> datetime | None:
+    """B12.5: return until when a pause that has just ended still explains the lateness; None if it does not.
+
+    Cluster API copies no receipt to a paused Machine, so a server that its guard freed on time seems late for a moment.
+    """
+    machine = snapshot.machine
+    evidence = snapshot.host.evidence
+    if snapshot.stored.late_reason != HELD_PAST_CLOSE or machine is None or evidence is None:
+        return None
+    if evidence.stop_time is None or snapshot.now < evidence.stop_time:
+        return None
+    if not machine.deleting and DeleteMachine not in map(type, plan.steps):
+        return None
+    wait_ends = (read_instant(machine.head.deletion_timestamp) or snapshot.now) + RECEIPT_WAIT
+    return wait_ends if snapshot.now < wait_ends else None
 
 
 def _unwanted_since(snapshot: Snapshot) -> datetime:

@@ -498,3 +498,20 @@ async def test_a_take_back_does_not_cost_a_window_whose_opening_the_provider_mis
         await night.start_manager()
         await night.until(36)
         assert night.host.running
+
+
+@pytest.mark.contract("B12.5")
+@pytest.mark.parametrize("fault", [None, "cut off", "deletion refused", "deletion fails"])
+async def test_after_a_pause_past_the_hosts_time_only_a_server_without_a_receipt_is_overdue(fault):
+    async with lent(script={"address": ADDRESS, "deleteAfterSeconds": 600, **SSH}) as night:
+        night.rig.pause_cluster(on=True)
+        await night.until(23)
+        if fault:
+            night.host.fail("cut off")
+        if fault in ("deletion refused", "deletion fails"):
+            night.rig.fail(Fail(403 if fault == "deletion refused" else 500), "delete", "machines")
+        await night.until(25)
+        night.rig.pause_cluster(on=False)
+        await night.until(26.2)
+        assert night.rig.state("Late") == (("True", "HandbackOverdue") if fault else None)
+        assert ("HandbackOverdue" in night.warnings) is bool(fault)
