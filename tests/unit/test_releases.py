@@ -10,8 +10,11 @@ from functools import cache, partial
 import pytest
 import yaml
 
-from compat import RECORDS, RELEASES, REPOSITORY, fleet, operations, python, read_record, schemas
+from compat import RECORDS, RELEASES, REPOSITORY, operations, python, read_record, schemas
+from compat.fleet import Fleet
+from compat.guarded import Guarded
 from compat.public import PUBLIC, documented_names
+from compat.servers import Servers
 from compat.stored import GROUP, resource_of, verdict_of
 from controlplane import read_crds
 from controlplane.ports import free_ports
@@ -70,6 +73,7 @@ async def other_verdicts(objects: dict) -> set[str]:
 todays_schemas = cache(partial(schemas.describe, REPOSITORY))
 todays_operations = cache(partial(operations.describe, REPOSITORY, documented_only=False))
 PARTS = ("python", "operations", "schemas", "stored")
+COURSES = {"fleet": Fleet, "servers": Servers, "guarded": Guarded}
 
 
 def test_every_release_in_the_changelog_is_recorded_and_work_in_progress_has_a_higher_version() -> None:
@@ -89,11 +93,19 @@ def test_nothing_of_a_release_is_gone_or_has_another_meaning(release: str, part:
     assert not lost, "\n".join([REMEDY, *lost])
 
 
-@pytest.mark.parametrize("release", [each for each in RELEASES if (RECORDS / each / "fleet.json").exists()])
-def test_sets_capacities_reclaims_and_histories_go_on_as_under_the_release_that_stored_them(release: str) -> None:
-    objects = read_record(release, "fleet")
+@pytest.mark.parametrize(
+    ("release", "course"),
+    [
+        (release, course)
+        for release in RELEASES
+        for course in COURSES
+        if (RECORDS / release / f"{course}.json").exists()
+    ],
+)
+def test_a_lending_goes_on_as_under_the_release_that_stored_it(release: str, course: str) -> None:
+    objects = read_record(release, course)
     later = objects.pop("later")
-    assert run_virtual(fleet.take_over(list(objects.values()))) == later
+    assert COURSES[course](REPOSITORY).take_over(list(objects.values())) == later
 
 
 def test_a_release_promises_its_documented_names_and_what_its_programs_import_and_nothing_else() -> None:

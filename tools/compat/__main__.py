@@ -37,7 +37,11 @@ def main() -> None:
         "stored": import_module("compat.stored").record(checkout),
     }
     if (checkout / "manifests" / "crds" / "scheduledmachinesets.yaml").exists():
-        records["fleet"] = import_module("compat.fleet").record(checkout)
+        records["fleet"] = import_module("compat.fleet").Fleet(checkout).record()
+    if (checkout / "fivespot" / "lending" / "servers.py").exists():
+        records["servers"] = import_module("compat.servers").Servers(checkout).record()
+    if (checkout / "fivespot" / "guard").exists():
+        records["guarded"] = import_module("compat.guarded").Guarded(checkout).record()
     folder.mkdir(parents=True)
     for name, record in records.items():
         lines = (f"{json.dumps(key)}: {json.dumps(value, separators=(',', ':'))}" for key, value in record.items())

@@ -6,7 +6,9 @@ This module runs on the code of the release, so it uses only what every release 
 from __future__ import annotations
 
 import asyncio
+import base64
 import json
+import zlib
 from collections.abc import Iterator
 from contextlib import suppress
 from datetime import date, timedelta
@@ -40,7 +42,7 @@ def record(checkout: Path) -> Json:
 
 def resource_of(body: Json) -> Resource:
     """Return the resource of a recorded object."""
-    group, _, version = body["apiVersion"].partition("/")
+    group, _, version = body["apiVersion"].rpartition("/")
     return Resource(group, version, f"{body['kind'].lower()}s", body["kind"])
 
 
@@ -53,17 +55,27 @@ def verdict_of(body: Json) -> Json:
 
 def restored(body: Json, uids: dict[str, str]) -> Json:
     """Return a recorded object with the uids that a server has since given to the objects that it refers to."""
-    text = json.dumps(body)
-    for old, new in uids.items():
-        text = text.replace(old, new)
-    found: Json = json.loads(text)
+
+    def with_new_uids(text: str) -> str:
+        for old, new in uids.items():
+            text = text.replace(old, new)
+        return text
+
+    found: Json = json.loads(with_new_uids(json.dumps(body)))
+    # The ConfigMap of the messages has uids within compressed text.
+    for key, packed in body.get("binaryData", {}).items():
+        text = with_new_uids(zlib.decompress(base64.b64decode(packed)).decode())
+        found["binaryData"][key] = base64.b64encode(zlib.compress(text.encode())).decode()
     return found
 
 
 async def read_stored(system: EmbeddedSystem, *resources: Resource) -> Json:
     """Return all objects of some kinds by name, in a form that another server accepts."""
-    found = [(kind.kind, each) for kind in resources for each in await system.cluster.client.list(kind)]
-    objects = {f"{kind} {each.key}": each.decode() | {"kind": kind} for kind, each in found}
+    found = [(kind, each) for kind in resources for each in await system.cluster.client.list(kind)]
+    objects = {
+        f"{kind.kind} {each.key}": each.decode() | {"apiVersion": kind.api_version, "kind": kind.kind}
+        for kind, each in found
+    }
     for body in objects.values():
         for field in ("managedFields", "resourceVersion"):
             body["metadata"].pop(field, None)
