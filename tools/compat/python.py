@@ -129,6 +129,8 @@ def _entry(value: Any, *, skip: int = 0) -> str:
         if issubclass(value, Enum):
             return "value"
         getattr(value, "model_rebuild", lambda: None)()  # A deferred pydantic model has no signature yet.
+    elif _is_our_class(type(value)) and "__call__" in dir(value):
+        return _entry(value.__call__)
     elif not inspect.isroutine(value):
         return "value"
     try:
