@@ -1,4 +1,4 @@
-"""What can happen to a lent host in one night. Each case ends with the join of the night after."""
+"""What can happen to a lent host in one night. Each case ends with the host's next join."""
 
 from __future__ import annotations
 
@@ -8,6 +8,7 @@ from testhosts import NAMESPACE
 from testhosts.tenants import JOB, list_processes, stubborn_pods
 
 from .lending import DRAIN, HOUR, RESERVE, Lending
+from .mail import OWNER_DOMAIN, mail_to_owners
 from .outage import Outage
 
 _JOIN = 180
@@ -83,6 +84,34 @@ def take_back(lending: Lending) -> None:
     lending.watch_for(_RESTART)
     assert lending.status.phase == "Inactive", lending.status.message
     lending.next_night()
+
+
+def reclaimed_while_cut_off(lending: Lending) -> None:
+    """The host cannot hear of the reclaim, so its owner gets a mail. It frees itself once it finds its Node gone."""
+    owner = f"owner@{OWNER_DOMAIN}"
+    with mail_to_owners(lending.cluster.plane) as mail_server:
+        lending.begin(owners={"users": [owner]})
+        lending.host.cut_off()
+        lending.fivespot("reclaim", lending.name, "--now", "--for=1h")
+        lending.expect_not_confirmed()
+        lending.until(lambda: mail_server.mails, "the owner is warned")
+        assert not lending.host_says_free(), "`fivespot-host status` succeeds on a host that runs the job"
+
+        lending.busy_until = 0
+        lending.host.reconnect()
+        lending.until(lending.host_says_free, "the guard has freed the host")
+        lending.free_from = time.time()
+        lending.fivespot("confirm", lending.name)
+        lending.until(lambda: len(mail_server.mails) > 1, "the owner is told how it ended")
+        warning, ending = mail_server.mails
+        assert warning.recipients == ending.recipients == [owner]
+        assert f"{lending.name} is not confirmed" in warning.text, warning.text
+        assert f"{lending.name} is back" in ending.text, ending.text
+        assert lending.row().back, lending.row()
+
+    lending.free_from = lending.close
+    lending.fivespot("reclaim", lending.name, "--end")
+    lending.await_job()
 
 
 def guard_turned_off(lending: Lending) -> None:

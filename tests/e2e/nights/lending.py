@@ -62,7 +62,7 @@ class Lending:
 
     # -- what happens ----------------------------------------------------------------------------------------------
 
-    def begin(self, *, drain_in: float = HOUR, guarded: bool = True) -> None:
+    def begin(self, *, drain_in: float = HOUR, guarded: bool = True, **spec: object) -> None:
         """Lend the host, and return when the cluster's job runs beside the owner's containers."""
         self.start_owners_container()
         metadata = {"name": self.name, "namespace": NAMESPACE}
@@ -71,6 +71,7 @@ class Lending:
         handback = {"deadline": "0s", "onScheduleFailure": "HandBack", "enforceOnHost": guarded}
         schedule = {**SWITCH, "name": self.name}
         body = self.cluster.scheduled_machine(self.host, schedule, handback=handback, nodeDrainTimeout=f"{DRAIN}s")
+        body["spec"].update(spec)
         self.api.create({**body, "metadata": metadata})
         self.await_job()
         if self.host.distribution is Distribution.K0S:
