@@ -238,6 +238,15 @@ def _something_left(snapshot: Snapshot, plan: Plan) -> bool:
     return snapshot.world.children_known is Known.UNKNOWN and snapshot.stored.infrastructure is not None
 
 
+def _leaves_for_booking(snapshot: Snapshot, plan: Plan) -> bool:
+    """B13.5: whether the shutdown is the hand-back for a booking, and no other control wants the server sooner."""
+    booking = snapshot.booking
+    if booking is None or (plan.shutdown_requested or _unwanted_since(snapshot)) < snapshot.unwanted_for(booking):
+        return False
+    # From its start on, the booking decides as a reclaim.
+    return plan.want is Want.BOOKED or booking.start <= snapshot.now
+
+
 def _with_overdue(snapshot: Snapshot, plan: Plan, found: Timeliness) -> Timeliness:
     """Add whether a machine that is not wanted should be gone by now."""
     frozen = (plan.paused or plan.stopped) and bool(snapshot.ruling().freezes)
@@ -245,8 +254,9 @@ def _with_overdue(snapshot: Snapshot, plan: Plan, found: Timeliness) -> Timeline
         # After the drain only Cluster API's own pause holds anything up.
         frozen = snapshot.world.cluster.paused or machine.paused
     due = found.deadline
-    if due is None or found.close is None or not plan.want.by_schedule:
-        # B12.4: this shutdown is not for a close with a deadline. It is overdue once it takes unusually long.
+    for_close = found.close is not None and plan.want.by_schedule
+    if due is None or not (for_close or _leaves_for_booking(snapshot, plan)):
+        # B12.4: this shutdown has no deadline of its own. It is overdue once it takes unusually long.
         begun = plan.shutdown_requested or _unwanted_since(snapshot)
         usual = grace_end(snapshot, plan.want, begun)
         if not frozen or plan.machine is None or plan.machine.deleting:
