@@ -71,10 +71,14 @@ def _rights(evaluated: Evaluated) -> Iterator[Remedy]:
 def _confirmations(evaluated: Evaluated) -> Iterator[Remedy]:
     head = evaluated.snapshot.head
     for handback in evaluated.reported.unconfirmed:
-        check = "run fivespot-host status" if handback.reason == Reason.NO_RECEIPT else "look with ps"
+        server = server_of_handback(handback)
+        if handback.reason == Reason.NO_RECEIPT:
+            check = f"run fivespot-host status on {server}, and sudo fivespot-host take-back if it is still lent"
+        else:
+            check = f"look with ps on {server}"
         yield Remedy(
             "ConfirmHandback",
-            f"{check} on {server_of_handback(handback)}; if no kubelet and no Pod runs there, confirm that",
+            f"{check}; if no kubelet and no Pod runs there, confirm that",
             f"fivespot confirm {head.namespace}/{head.name} --uid {handback.machine_uid}",
         )
 
