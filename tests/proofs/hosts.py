@@ -38,7 +38,7 @@ _WITHOUT_OUTAGE = (
 _CLOCKS = (cases.right_clock, cases.clock_two_hours_ahead, cases.clock_two_hours_behind)
 """A wrong clock matters most when the host can ask nobody for the time."""
 _NIGHTS = (
-    _Night("kubeadm", [(case, Distribution.KUBEADM) for case in _WITHOUT_OUTAGE]),
+    _Night("kubeadm", [(case, Distribution.KUBEADM) for case in (*_WITHOUT_OUTAGE, cases.reclaimed_while_cut_off)]),
     _Night("api-server", list(product(_CLOCKS, Distribution)), Down.API_SERVER),
     _Night("k0s", [(case, Distribution.K0S) for case in (*_WITHOUT_OUTAGE, cases.beside_the_owners_pods)]),
     _Night("manager", list(product([cases.right_clock], Distribution)), Down.MANAGER),
