@@ -4,10 +4,15 @@ from __future__ import annotations
 
 import pytest
 
-from controlplane import ApiError
+from controlplane import ApiError, cluster_api_version
 from support.environment import Environment
 from support.processes import LOOPBACK, listening
 from support.rig import Rig
+
+
+def test_cluster_api_reports_the_release_that_was_asked_for(environment: Environment) -> None:
+    log = environment.plane.folder / "cluster-api-core.log"
+    assert f'version="v{cluster_api_version()}"' in log.read_text()
 
 
 def test_cluster_apis_own_manager_listens_on_loopback_only(environment: Environment) -> None:
