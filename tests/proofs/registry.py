@@ -35,6 +35,7 @@ from .fuzz.proof import fuzz
 from .hosts import hosts
 from .install import DEPLOYED, IMAGE, INSTALL, UPGRADE
 from .load_balancer import load_balancer
+from .oldest import OLDEST
 from .proof import REPORTS, REPOSITORY, Budget, Proof, Result, current_commit
 from .soak.proof import soak
 
@@ -203,6 +204,7 @@ PROOFS = (
         hosts,
         1200.0,
     ),
+    OLDEST,
     IMAGE,
     INSTALL,
     UPGRADE,

@@ -72,6 +72,13 @@ def granted(objects: Objects, account: str) -> set[str]:
     return {resource for role in roles for rule in role.get("rules", ()) for resource in rule["resources"]}
 
 
+def test_helm_reports_the_release_that_was_asked_for() -> None:
+    asked = os.environ.get("FIVESPOT_HELM_VERSION") or HELM.version
+    # A Helm that is built from its Go module does not know its patch number.
+    minor = asked.rpartition(".")[0]
+    assert run(HELM.find(), "version", "--short").startswith(f"v{minor}")
+
+
 def test_the_generated_files_are_up_to_date() -> None:
     assert [str(path.relative_to(MANIFESTS)) for path, _ in outdated()] == [], "run ./dev manifests"
 

@@ -20,6 +20,8 @@ pytestmark = [pytest.mark.server, pytest.mark.programs]
 CRD = ("apiextensions.k8s.io/v1", "CustomResourceDefinition")
 DEPLOYMENT = ("apps/v1", "Deployment")
 SET = ("5spot.finos.org/v1alpha1", "ScheduledMachineSet")
+TAKE_OVER = ("--take-ownership",) if HELM.version.startswith("3.") else ("--take-ownership", "--force-conflicts")
+"""Helm 3 does not apply on the server, so it has no conflicts to force."""
 
 
 def upgrade(plane, *options, chart=CHART, **values):
@@ -58,7 +60,7 @@ def test_a_release_leaves_5_spots_capacities_alone_until_it_is_told_to_take_them
     )
     assert findings(plane, *checks) == []
 
-    upgrade(plane, "--take-ownership", "--force-conflicts", fleet={"enabled": True})
+    upgrade(plane, *TAKE_OVER, fleet={"enabled": True})
     assert findings(plane, "crds", "takeover") == ["FiveSpotRuns"]
     upgrade(plane)
     assert api.find(*DEPLOYMENT, "5spot-fleet", SYSTEM_NAMESPACE) is not None

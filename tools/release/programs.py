@@ -114,7 +114,13 @@ class GoProgram:
         run(go, "install", f"{self.go_package}@v{self.version}", env=env)
 
 
-HELM = GoProgram("helm", "4.2.0", "kubernetes-helm", "helm.sh/helm/v4/cmd/helm", version_argument="version")
+def helm(version: str) -> GoProgram:
+    """Return a release of Helm, such as 3.19.0."""
+    major = version.partition(".")[0]
+    return GoProgram("helm", version, "kubernetes-helm", f"helm.sh/helm/v{major}/cmd/helm", version_argument="version")
+
+
+HELM = helm(os.environ.get("FIVESPOT_HELM_VERSION") or "4.2.0")
 FLUX = GoProgram("flux", "2.8.8", "flux", "")
 OAUTH2_PROXY = GoProgram("oauth2-proxy", "7.15.1", "oauth2-proxy", "")
 SYFT = GoProgram("syft", "1.44.0", "syft", "github.com/anchore/syft/cmd/syft")

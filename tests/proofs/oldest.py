@@ -1,0 +1,109 @@
+"""The tests whose outcome can depend on a release, on old releases of Kubernetes, Cluster API and Helm."""
+
+from __future__ import annotations
+
+import tempfile
+from collections.abc import Sequence
+from pathlib import Path
+
+from controlplane.build import Binaries
+from controlplane.versions import DEFAULT_CLUSTER_API, DEFAULT_KUBERNETES
+from release.programs import GoProgram, ReleaseError, helm
+
+from .proof import Budget, Proof, Result
+from .pytest_run import run_pytest
+
+__all__ = ["OLDEST"]
+
+_KUBERNETES = "1.31.4"
+_CLUSTER_API = "1.10.7"
+_HELM = "3.19.0"
+
+# These tests play Cluster API themselves, at v1beta2. So they need the definitions of the default release.
+_SERVER_TESTS = (
+    # These ask the running programs for their releases, so the proof cannot pass on newer ones.
+    "server/test_control_plane.py::test_kubectl_and_the_server_report_the_release_that_was_asked_for",
+    "server/test_chart.py::test_helm_reports_the_release_that_was_asked_for",
+    # Schemas and their CEL rules.
+    "server/test_admission.py",
+    "server/test_ratcheting.py",
+    "server/test_set_admission.py",
+    "server/test_stored_objects.py",
+    # Admission policies and RBAC.
+    "server/test_agent_policy.py",
+    "server/test_capacity_policies.py",
+    "server/test_controller_policy.py",
+    "server/test_owner_role.py",
+    "server/test_policy.py",
+    "server/test_rights.py",
+    "server/test_workload_access.py",
+    # Installs and upgrades.
+    "server/test_chart.py",
+    "server/test_chart_releases.py",
+    "server/test_manifests.py",
+    # Lists and watches.
+    "server/test_cache.py",
+    "server/test_client.py",
+)
+_CLUSTER_API_TESTS = (
+    "e2e/test_environment.py::test_cluster_api_reports_the_release_that_was_asked_for",
+    "e2e/test_drain.py",
+    "e2e/test_handback.py",
+    "e2e/test_kill_switch.py",
+    "e2e/test_lifecycle.py",
+    "e2e/test_release.py",
+)
+
+
+def oldest(budget: Budget) -> Result:
+    """Install the old programs unless they are cached, and run the tests. Those build Cluster API themselves."""
+    with tempfile.TemporaryDirectory(prefix="fivespot-oldest-") as assets:
+        try:
+            _link_control_plane(Path(assets))
+            helm(_HELM).find()
+        except ReleaseError as error:
+            return Result([], [str(error)])
+        server = _run(_SERVER_TESTS, assets, cluster_api=DEFAULT_CLUSTER_API, jobs=budget.jobs)
+        lending = _run(_CLUSTER_API_TESTS, assets, cluster_api=_CLUSTER_API, jobs=1)
+    facts = [
+        ("Kubernetes", _KUBERNETES),
+        ("Cluster API", _CLUSTER_API),
+        ("Helm", _HELM),
+        *((f"{name} of schemas, policies, installs and watches", value) for name, value in server.facts),
+        *((f"{name} under Cluster API", value) for name, value in lending.facts),
+    ]
+    summary = (
+        f"On Kubernetes {_KUBERNETES} with Helm {_HELM}, {server.summary.removesuffix('.')}; "
+        f"under Cluster API {_CLUSTER_API}, another {lending.summary}"
+    )
+    return Result(facts, [*server.failures, *lending.failures], summary=summary)
+
+
+def _run(tests: Sequence[str], assets: str, *, cluster_api: str, jobs: int) -> Result:
+    paths = [f"tests/{test}" for test in tests]
+    return run_pytest(
+        [*paths, "-q", "--server=real", "--long", "-n", str(jobs), "--dist=loadfile"],
+        KUBEBUILDER_ASSETS=assets,
+        FIVESPOT_KUBERNETES_VERSION=_KUBERNETES,
+        FIVESPOT_CLUSTER_API_VERSION=cluster_api,
+        FIVESPOT_HELM_VERSION=_HELM,
+    )
+
+
+def _link_control_plane(assets: Path) -> None:
+    """Fill a folder for ``KUBEBUILDER_ASSETS`` from conda-forge, which saves the build of Kubernetes."""
+    api_server = GoProgram("kube-apiserver", _KUBERNETES, "kubernetes-server", "").find()
+    kubectl = GoProgram("kubectl", _KUBERNETES, "kubernetes-client", "").find()
+    # Every release runs on the same etcd. If it is not built yet, the link leads nowhere and the tests build one.
+    etcd = Binaries.of(DEFAULT_KUBERNETES).etcd
+    for program in (api_server, api_server.with_name("kube-controller-manager"), kubectl, etcd):
+        (assets / program.name).symlink_to(program)
+
+
+OLDEST = Proof(
+    "oldest",
+    "fivespot installs, enforces its admission policies, and lends and hands back servers with Kubernetes 1.31, "
+    "Cluster API 1.10 and Helm 3.",
+    oldest,
+    300.0,
+)
