@@ -13,7 +13,7 @@ import pytest
 import yaml
 from structlog.testing import capture_logs
 
-from controlplane import Api, ControlPlane
+from controlplane import Api, ControlPlane, kubernetes_version
 from fivespot.runtime import (
     Client,
     Connection,
@@ -37,6 +37,8 @@ CONFIG_MAPS = Resource("", "v1", "configmaps", "ConfigMap")
 NAMESPACES = Resource("", "v1", "namespaces", "Namespace", namespaced=False)
 MACHINES = Resource("cluster.x-k8s.io", "v1beta2", "machines", "Machine")
 FINALIZER = "tests.example/hold"
+STREAMS_LISTS = not kubernetes_version().startswith(("1.31.", "1.33."))
+"""In those releases, the feature WatchList is off by default."""
 
 
 @dataclass
@@ -230,7 +232,7 @@ async def test_metadata_alone_crosses_the_wire(client: Client, namespace: str) -
     listed = await client.list(CONFIG_MAPS, namespace, metadata_only=True)
     assert all("data" not in obj.decode() for obj in listed)
     watch = await client.watch(
-        CONFIG_MAPS, namespace, version="", initial_events=True, metadata_only=True, server_timeout=30
+        CONFIG_MAPS, namespace, version="", initial_events=STREAMS_LISTS, metadata_only=True, server_timeout=30
     )
     async with watch:
         event = await watch.next()
@@ -263,6 +265,7 @@ async def test_a_watch_starts_after_its_version_and_ends_when_agreed(client: Cli
         assert (await end_of(watch)).reason is WatchEnd.CLEAN
 
 
+@pytest.mark.skipif(not STREAMS_LISTS, reason="this release of Kubernetes does not stream lists")
 async def test_a_streamed_list_ends_in_a_marked_bookmark(client: Client, namespace: str) -> None:
     await client.create(CONFIG_MAPS, config_map("s"), namespace=namespace)
     watch = await client.watch(CONFIG_MAPS, namespace, version="", initial_events=True, server_timeout=30)
