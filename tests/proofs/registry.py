@@ -33,6 +33,7 @@ from .fuzz.proof import fuzz
 from .hosts import hosts
 from .install import DEPLOYED, IMAGE, INSTALL, UPGRADE
 from .load_balancer import load_balancer
+from .oldest import OLDEST
 from .proof import REPORTS, REPOSITORY, Budget, Proof, Result, current_commit
 from .pytest_run import run_pytest
 from .soak.proof import soak
@@ -174,6 +175,7 @@ PROOFS = (
         hosts,
         1200.0,
     ),
+    OLDEST,
     IMAGE,
     INSTALL,
     UPGRADE,
