@@ -1,11 +1,9 @@
-"""Build the image twice, release it to a registry, and have what was pushed bring a machine up and down."""
+"""Release the image to a registry, reproduce it, and have what was pushed bring a machine up and down."""
 
 from __future__ import annotations
 
 import json
-import os
 import re
-import time
 from pathlib import Path
 
 from fivespot import __version__
@@ -17,7 +15,7 @@ from release.programs import run
 from support.registry import log_in_helm, log_in_skopeo, running_registry
 
 from .cluster import BareCluster, Facts, SwitchedMachine, https_status, steps
-from .pod import Pod, Unpacked
+from .pod import Unpacked
 
 _ELF_MACHINES = {"amd64": 62, "arm64": 183}
 _LOAD_EXTENSIONS = """
@@ -33,11 +31,6 @@ for module in pkgutil.walk_packages(fivespot.providers.__path__, "fivespot.provi
 
 
 def _prove(scratch: Path) -> Facts:
-    native = native_architecture()
-    first, second = (build(scratch / name, architecture=native, cached=False) for name in ("first", "second"))
-    yield "First build, without cache", f"`{first.digest}`"
-    yield "Second build, without cache", f"`{second.digest}`"
-    assert first.digest == second.digest, "the builds differ"
     with running_registry() as host:
         yield from _release_and_install(host, scratch)
 
@@ -59,7 +52,9 @@ def _release_and_install(host: str, scratch: Path) -> Facts:
         run("skopeo", f"--override-arch={architecture}", *copy, env=login)
         pulled[architecture] = Unpacked.of(image)
         yield f"{architecture}, pulled by that digest", _inspect(image, pulled[architecture], architecture)
+        yield f"Image for {architecture}, compressed", f"{image.size / 1e6:.0f} MB"
     native = native_architecture()
+    yield "Digest of two separate builds", f"`{_reproduce(Image(scratch / native / 'oci'), scratch)}`"
     yield "SBOMs", _sboms(dist / "image" / native, pulled[native])
 
     with BareCluster({reference: pulled[native]}) as cluster:
@@ -77,6 +72,16 @@ def _release_and_install(host: str, scratch: Path) -> Facts:
         yield "install.yaml", "applied with one command; its manager brings a machine up"
 
 
+def _reproduce(released: Image, scratch: Path) -> str:
+    """Build without the cache, and return the digest that two builds share."""
+    rebuilt = build(scratch / "rebuilt", architecture=native_architecture(), cached=False)
+    if rebuilt.digest != released.digest:
+        # The release used cached layers, and Debian may have updated a package since they were made.
+        again = build(scratch / "again", architecture=native_architecture(), cached=False)
+        assert again.digest == rebuilt.digest, "two builds without the cache differ"
+    return rebuilt.digest
+
+
 def _inspect(image: Image, unpacked: Unpacked, architecture: str) -> str:
     assert image.config["architecture"] == architecture
     assert unpacked.config["User"] == "65534:65534"
@@ -90,9 +95,7 @@ def _inspect(image: Image, unpacked: Unpacked, architecture: str) -> str:
     headers = [header for path in files if (header := path.read_bytes()[:20]).startswith(b"\x7fELF")]
     assert {header[18] for header in headers} == {_ELF_MACHINES[architecture]}
     size = sum(path.stat().st_size for path in files)
-    return (
-        f"{image.size / 1e6:.1f} MB compressed, {size / 1e6:.0f} MB unpacked; programs: {', '.join(sorted(programs))}"
-    )
+    return f"{size / 1e6:.0f} MB unpacked; programs: {', '.join(sorted(programs))}"
 
 
 def _sboms(folder: Path, unpacked: Unpacked) -> str:
@@ -110,11 +113,7 @@ def _sboms(folder: Path, unpacked: Unpacked) -> str:
 def _run(cluster: BareCluster) -> Facts:
     cluster.plane.kubectl("create", "serviceaccount", "prometheus", "-n", SYSTEM_NAMESPACE)
     namespace = cluster.namespace("image")
-    began = time.monotonic()
     leader = cluster.pod()
-    seconds = time.monotonic() - began
-    yield "Time to ready", f"{seconds:.1f} s at load {os.getloadavg()[0]:.1f}; {_cpu_seconds(leader):.2f} s of CPU"
-
     status = leader.status()
     assert (status["Uid"], int(status["CapBnd"], 16), status["NoNewPrivs"]) == ("65534", 0, "1")
     assert leader.python("import os; print(os.statvfs('/').f_flag & os.ST_RDONLY)") == "1"
@@ -130,7 +129,6 @@ def _run(cluster: BareCluster) -> Facts:
     ]
     assert [https_status(leader.ports()[0], "/metrics", token) for token in ("", *tokens)] == [401, 403, 200]
     yield "Metrics over TLS", "401 without a token, 403 for another account, 200 for `metrics.readers`"
-    yield "Memory with one machine, after a scrape", f"{int(leader.status()['VmRSS']) / 1024:.1f} MiB resident"
 
     standby = cluster.pod()
     assert leader.stop() == 0
@@ -143,15 +141,10 @@ def _run(cluster: BareCluster) -> Facts:
     yield "Machine", "Running under one replica, removed by the other after SIGTERM; nothing forbidden, no error logged"
 
 
-def _cpu_seconds(pod: Pod) -> float:
-    """Return the CPU time of the manager and of its finished children (proc_pid_stat(5), fields 14 to 17)."""
-    return sum(map(int, pod.proc("stat").split()[13:17])) / os.sysconf("SC_CLK_TCK")
-
-
 IMAGE = Proof(
     "image",
-    "The image is reproducible and has no shell. Released to a registry, installed from there and run under runc "
-    "with its ServiceAccount's token, it brings a machine of the real Cluster API up and down.",
+    "The image is reproducible and has no shell. Released to a registry and installed from there, it brings "
+    "a machine of the real Cluster API up and down.",
     steps(_prove, ("buildah", "runc", "skopeo")),
     600.0,
 )

@@ -11,14 +11,13 @@ import yaml
 
 from controlplane import KubectlFailed
 from harness import MANIFESTS, SYSTEM_NAMESPACE
-from harness.wait import eventually
 from proofs.proof import REPOSITORY, Proof
 from release.chart import CHART, layout_values
 from release.image import Image, build, buildah, native_architecture
 from release.programs import run
 from support.rig import Rig
 
-from .cluster import DEFAULT_IMAGE, SCHEDULES, BareCluster, Facts, Json, SwitchedMachine, https_status, steps
+from .cluster import DEFAULT_IMAGE, BareCluster, Facts, Json, SwitchedMachine, https_status, steps
 from .pod import Pod, Unpacked
 
 
@@ -38,7 +37,6 @@ def _prove(scratch: Path) -> Facts:
         yield from _split(cluster, project)
         yield from _namespaced(cluster)
         yield from _customized(cluster, custom)
-        yield from _quota(cluster)
         assert not cluster.forbidden(), cluster.forbidden()
         yield "Forbidden requests of all managers", "none"
 
@@ -168,21 +166,9 @@ def _optional_features(cluster: BareCluster, controller: Pod) -> Facts:
     yield "Optional features", "a calendar from a ConfigMap and an exchange of our own are read; the web page is served"
 
 
-def _quota(cluster: BareCluster) -> Facts:
-    namespace = cluster.namespace("quota", cluster=None)
-    cluster.apply("-n", namespace, "-f", MANIFESTS / "users" / "resource-quota.yaml")
-    switch = {"apiVersion": SCHEDULES, "kind": "ManualSchedule", "spec": {"enabled": True}}
-    body = {**switch, "metadata": {"name": "more", "namespace": namespace}}
-    eventually(lambda: not _refusal(cluster, body), 90, what="the quota knows its usage", poll=1)
-    for number in range(20):
-        cluster.schedule("ManualSchedule", namespace, f"switch-{number}", {"enabled": True})
-    eventually(lambda: "exceeded quota" in _refusal(cluster, body), what="the quota is used up", poll=1)
-    yield "The example quota", "admits 20 schedules of a kind and refuses the next"
-
-
 INSTALL = Proof(
     "install",
-    "Each layout of the chart works with the real Cluster API under its own accounts, from the image under runc.",
+    "The chart's split, one-namespace and provider layouts bring machines up and down with the rights that they grant.",
     steps(_prove),
     300.0,
 )

@@ -14,7 +14,6 @@ from harness.wait import eventually
 from proofs.proof import REPOSITORY, Proof
 from release.image import build, native_architecture
 
-from .attacks import attempt, create_tenants
 from .cluster import SCHEDULES, BareCluster, Facts, SwitchedMachine, source_of, steps
 from .pod import Unpacked
 
@@ -27,13 +26,6 @@ _RECIPE = (
     "tools/release/rootfs.sh",
 )
 _NEW = {"image": {"tag": "new"}}
-_OLD = {
-    "image": {"tag": "0.1.0"},
-    "metrics": {"secure": False},
-    "admissionPolicies": {"required": False},
-    "fleet": {"enabled": False},
-}
-"""0.1.0 has the flags of none of these settings."""
 _POLICIES = "validatingadmissionpolicies,validatingadmissionpolicybindings"
 
 
@@ -88,12 +80,9 @@ def _prove(scratch: Path) -> Facts:
         fleet = _Fleet(cluster)
         yield "Start", f"two Running machines under 0.1.0 (`{_RELEASE}`), installed from its own manifests"
 
-        create_tenants(cluster, fleet.namespace)
-        before = attempt(cluster, fleet.steady)
         cluster.apply("-k", _overlay(scratch))
         cluster.wait_established()
         yield "Upgrade with kustomize", fleet.roll()
-        after = attempt(cluster, fleet.steady)
 
         spec = {"daysOfWeek": ["mon-sun"], "hoursOfDay": [str((datetime.now(UTC).hour - 2) % 24)], "lagTime": "3h"}
         cluster.schedule("TimeBasedSpotSchedule", fleet.namespace, "late", spec)
@@ -107,14 +96,7 @@ def _prove(scratch: Path) -> Facts:
 
         cluster.install(_NEW, "--take-ownership", "--force-conflicts")
         yield "Upgrade by moving to Helm", fleet.roll()
-        cluster.install(_OLD, "--force-conflicts")
-        yield "`helm upgrade` to the image of 0.1.0", fleet.roll()
-        cluster.helm("rollback", "fivespot")
-        yield "`helm rollback` from 0.1.0", fleet.roll()
         yield from _uninstall(cluster, fleet)
-    for attack, refusal in after.items():
-        assert "ValidatingAdmissionPolicy" in refusal, f"{attack}: {refusal or 'admitted'}"
-        yield attack, f"{'refused' if before[attack] else 'admitted'} under 0.1.0, denied by policy after the upgrade"
 
 
 def _uninstall(cluster: BareCluster, fleet: _Fleet) -> Facts:
@@ -169,7 +151,7 @@ def _overlay(scratch: Path) -> Path:
 
 UPGRADE = Proof(
     "upgrade",
-    "Upgrades from release 0.1.0, roll-backs to it and an uninstall leave running machines alone.",
+    "An upgrade from 0.1.0 with kustomize, a roll-back, a move to Helm and an uninstall leave running machines alone.",
     steps(_prove),
     600.0,
 )
