@@ -33,7 +33,7 @@ from .controller_runtime import controller_runtime
 from .freezes import freezes
 from .fuzz.proof import fuzz
 from .hosts import hosts
-from .install import DEPLOYED, IMAGE, INSTALL, UPGRADE
+from .install import DEPLOYED, IMAGE, INSTALL, PACKAGE, UPGRADE
 from .load_balancer import load_balancer
 from .proof import REPORTS, REPOSITORY, Budget, Proof, Result, current_commit
 from .soak.proof import soak
@@ -207,6 +207,7 @@ PROOFS = (
     INSTALL,
     UPGRADE,
     DEPLOYED,
+    PACKAGE,
 )
 
 

@@ -1,8 +1,9 @@
-"""Proofs that run the image as the chart and the kustomizations describe it, with the real Cluster API."""
+"""Proofs that install what a release ships: the package, the image, the chart and the manifests."""
 
 from .deployed import DEPLOYED
 from .image import IMAGE
 from .layouts import INSTALL
+from .package import PACKAGE
 from .upgrade import UPGRADE
 
-__all__ = ["DEPLOYED", "IMAGE", "INSTALL", "UPGRADE"]
+__all__ = ["DEPLOYED", "IMAGE", "INSTALL", "PACKAGE", "UPGRADE"]

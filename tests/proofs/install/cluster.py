@@ -33,14 +33,16 @@ DEFAULT_IMAGE = f"fivespot:{__version__}"
 SCHEDULES = "spotschedules.5spot.finos.org/v1alpha1"
 
 
-def steps(script: Callable[[Path], Facts], programs: Sequence[str] = ("buildah", "runc")) -> Callable[[Budget], Result]:
+def steps(
+    script: Callable[[Path], Facts], programs: Sequence[str] = ("buildah", "runc"), *, needs_root: bool = True
+) -> Callable[[Budget], Result]:
     """Make a proof of a script that gets a scratch folder and yields a fact after each step that held."""
 
     def prove(_: Budget) -> Result:
         facts: list[tuple[str, str]] = []
         try:
             require(*programs)
-            if os.geteuid():
+            if needs_root and os.geteuid():
                 raise ReleaseError("runc needs root to run a container as another user")
             with tempfile.TemporaryDirectory(prefix="fivespot-proof-") as scratch:
                 for fact in script(Path(scratch)):
@@ -126,7 +128,8 @@ def source_of(release: str, scratch: Path) -> Path:
     """Return the tree of a commit."""
     source = scratch / "source"
     source.mkdir()
-    run("git", "-C", REPOSITORY, "archive", f"--output={scratch / 'source.tar'}", release)
+    # With other modes than in a checkout, the files would match no cached layer of the image.
+    run("git", "-C", REPOSITORY, "-c", "tar.umask=user", "archive", f"--output={scratch / 'source.tar'}", release)
     run("tar", "--extract", "--file", scratch / "source.tar", "--directory", source)
     return source
 
