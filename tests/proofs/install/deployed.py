@@ -1,4 +1,4 @@
-"""The chart and the image on a real kubelet: release 0.3.0 lends a second host, and is upgraded meanwhile."""
+"""The chart and the image on a real kubelet: an upgrade, the guard and a roll-back, while a second host is lent."""
 
 from __future__ import annotations
 
@@ -8,46 +8,53 @@ import sys
 from datetime import UTC, datetime, timedelta
 from functools import partial
 from pathlib import Path
-from typing import Any
 
-from controlplane import select
 from controlplane.credentials import SERVICE_ADDRESS
 from fivespot import __version__
-from fivespot.api import names
 from fivespot.controllers.workload.admission import TAKES_EFFECT
 from harness import MANIFESTS, SYSTEM_NAMESPACE
 from harness.agent import AGENT_NAMESPACE
-from harness.wait import eventually
-from proofs.proof import Proof
+from proofs.proof import REPORTS, Proof
 from release.chart import CHART
 from release.image import build, native_architecture
 from release.programs import HELM, ReleaseError, run
 from testhosts import KUBELET, NAMESPACE, HostCluster
 from testhosts.cluster import CLUSTER
-from testhosts.owner import PROGRAM, Owner
 from testhosts.programs import unavailable
 
-from .cluster import SCHEDULES, Facts, forbidden, source_of, steps
+from .cluster import Facts, Json, forbidden, source_of, steps
+from .lent_host import MACHINE, LentHost, until
 
-Json = dict[str, Any]
-
-_RELEASE, _COMMIT = "0.3.0", "0df444e"
-_OLD_TAG = "0.2.0"
-"""The version that the package and the chart of that commit carry."""
+_RELEASE = "0.4.0"
+_COMMIT = "92c886a"
 _REPOSITORY = "localhost/fivespot"
 _SERVER = f"https://{SERVICE_ADDRESS}:443"
 _ACCESS = "lending"
 """The name of the account with which the manager reaches the workload cluster, and of its kubeconfig's Secret."""
-_SWITCH = {"apiVersion": SCHEDULES, "kind": "ManualSchedule"}
-_MACHINE = ("cluster.x-k8s.io/v1beta2", "Machine")
+_MESSAGES = "5spot-messages"
+"""The name of the Deployment and of its Secret."""
+_WEBHOOK_PORT = 9099
+_RECEIVE_TEST_MESSAGE = f"""
+import http.server, subprocess, threading
 
-until = partial(eventually, timeout=300, poll=0.5)
+class Webhook(http.server.BaseHTTPRequestHandler):
+    def do_POST(self):
+        print(self.rfile.read(int(self.headers["Content-Length"])).decode())
+        self.send_response(200)
+        self.end_headers()
+
+server = http.server.HTTPServer(("127.0.0.1", {_WEBHOOK_PORT}), Webhook)
+threading.Thread(target=server.serve_forever, daemon=True).start()
+subprocess.run(["fivespot", "test-message"], stdout=2, check=True)
+"""
+"""A test host reaches nothing but the API server, so the webhook listens inside the Pod."""
 
 
 def _prove(scratch: Path) -> Facts:
     if why := unavailable():
         raise ReleaseError(why)
-    source, images = source_of(_COMMIT, scratch), scratch / "images"
+    source = source_of(_COMMIT, scratch)
+    images = scratch / "images"
     build(images / _RELEASE, architecture=native_architecture(), context=source, revision=_COMMIT)
     build(images / __version__, architecture=native_architecture())
     with HostCluster(2, installed=False, shared=[images]) as cluster:
@@ -56,56 +63,111 @@ def _prove(scratch: Path) -> Facts:
                 archive = f"tar -c -C {cluster.on_host(images)}/{version}/oci ."
                 host.run(f"{archive} | ctr -n k8s.io images import --snapshotter native --base-name {_REPOSITORY} -")
         try:
-            yield from _lend_and_upgrade(cluster, source / "manifests" / "chart")
-        except (AssertionError, RuntimeError) as error:
+            yield from _play(cluster, source / "manifests" / "chart")
+        except Exception as error:
             error.add_note(cluster.plane.kubectl("get", "pods,nodes,machines,events", "--all-namespaces", "-o=wide"))
+            error.add_note(f"The logs are in {cluster.plane.copy_logs(REPORTS / 'deployed')}.")
             raise
 
 
-def _lend_and_upgrade(cluster: HostCluster, old_chart: Path) -> Facts:
-    plane, api, lent = cluster.plane, cluster.plane.api, cluster.hosts[1]
-    _join_first_host(cluster)
-    plane.kubectl("apply", "-f", str(MANIFESTS / "manager" / "namespace.yaml"))
-    plane.kubectl("apply", "-f", str(MANIFESTS / "agent" / "namespace.yaml"))
-    _install(cluster, old_chart)
-    yield f"`helm install` of {_RELEASE}", f"{_ready_pods(cluster, _OLD_TAG, agents=0)}, on kubelet {KUBELET}"
-
-    _grant_access(cluster)
-    admitted = datetime.now(UTC) + TAKES_EFFECT + timedelta(seconds=1)
-    until(lambda: datetime.now(UTC) > admitted, what="the policy on access counts")
-    api.create({**_SWITCH, "metadata": {"name": "switch", "namespace": NAMESPACE}, "spec": {"enabled": True}})
-    fields = {"killIfCommands": [PROGRAM], "kubeconfigSecretRef": {"name": _ACCESS}}
-    machine = cluster.scheduled_machine(lent, {**_SWITCH, "name": "switch"}, **fields)
-    api.create(_set_of(machine))
-    owner = Owner(cluster, 1)
-    until(lambda: api.list(names.API_VERSION, names.KIND, NAMESPACE), what="the set makes its member")
-    owner.await_agent()
-    before = _identities(cluster)
-    yield "A set lends the second host", f"its Node is Ready and armed; {_ready_pods(cluster, _OLD_TAG, agents=1)}"
-
-    mark = plane.audit_log.mark()
-    _install(cluster, CHART)
-    pods = _ready_pods(cluster, __version__, agents=1)
-    owner.await_agent()
-    assert _identities(cluster) == before
-    assert not select(plane.audit(since=mark), verbs=("create", "delete"), resource="machines")
-    yield f"`helm upgrade` to {__version__}", f"{pods}; the same Machine and Node, and armed again"
-
-    owner.sit_down(by_exec=False)
-    owner.leave()
-    assert api.find("v1", "Node", lent.name) is None
-    yield "The owner starts a program", "the agent reports it, and the host leaves the cluster"
-
-    run(sys.executable, "-m", "fivespot.cli", "reclaim", lent.name, "--end", f"--kubeconfig={plane.admin_kubeconfig}")
-    owner.await_agent()
-    api.patch(*_SWITCH.values(), "switch", NAMESPACE, {"spec": {"enabled": False}})
-    until(lambda: owner.status["phase"] == "Inactive", what="the host is back")
-    assert api.find("v1", "Node", lent.name) is None
-    yield "The reclaim ends, then the schedule closes", "the host joins again, and is drained and given back"
-
-    refused = [request for request in forbidden(plane) if ":5spot-" in request or f":{_ACCESS}:" in request]
+def _play(cluster: HostCluster, old_chart: Path) -> Facts:
+    lent = LentHost(cluster)
+    yield from _install(cluster, lent, old_chart)
+    yield from _upgrade(cluster, lent)
+    yield from _turn_messages_on(cluster)
+    yield from _turn_guard_on(lent)
+    yield from _reclaim_by_agent(cluster, lent)
+    yield from _roll_back(cluster, lent)
+    refused = [request for request in forbidden(cluster.plane) if ":5spot-" in request or f":{_ACCESS}:" in request]
     assert not refused, refused
-    yield "Rights", f"no request of fivespot's accounts was forbidden; {_ready_pods(cluster, __version__, agents=0)}"
+    yield "Rights", f"no request of fivespot's accounts was forbidden; {_ready_pods(cluster, _RELEASE)}"
+
+
+def _install(cluster: HostCluster, lent: LentHost, chart: Path) -> Facts:
+    _join_first_host(cluster)
+    cluster.plane.kubectl("apply", "-f", str(MANIFESTS / "manager" / "namespace.yaml"))
+    cluster.plane.kubectl("apply", "-f", str(MANIFESTS / "agent" / "namespace.yaml"))
+    image = {"repository": _REPOSITORY}
+    manager = {
+        "image": image,
+        "nodeSelector": {"kubernetes.io/hostname": cluster.hosts[0].name},
+        "workloadAccess": {"namespaces": [NAMESPACE], "servers": [_SERVER]},
+    }
+    _helm_upgrade(cluster, SYSTEM_NAMESPACE, manager, chart)
+    _helm_upgrade(cluster, AGENT_NAMESPACE, {"image": image, "layout": "agent"}, chart)
+    admitted = datetime.now(UTC) + TAKES_EFFECT + timedelta(seconds=1)
+    _grant_access(cluster)
+    until(lambda: datetime.now(UTC) > admitted, what="the policy on access counts")
+    lent.create_set(_ACCESS)
+    lent.lend()
+    yield f"{_RELEASE}, installed by Helm, lends a host", f"{_ready_pods(cluster, _RELEASE)}, on kubelet {KUBELET}"
+
+
+def _upgrade(cluster: HostCluster, lent: LentHost) -> Facts:
+    before = lent.identities()
+    _helm_upgrade(cluster, SYSTEM_NAMESPACE, {})
+    _helm_upgrade(cluster, AGENT_NAMESPACE, {})
+    pods = _ready_pods(cluster, __version__)
+    lent.await_joined()
+    assert lent.identities() == before
+    yield f"Upgrade to {__version__}", f"{pods}; the Machine, the Node and the job's process are the same"
+
+
+def _turn_messages_on(cluster: HostCluster) -> Facts:
+    kubectl = partial(cluster.plane.kubectl, "-n", SYSTEM_NAMESPACE)
+    kubectl("create", "secret", "generic", _MESSAGES, f"--from-literal=chat=json://127.0.0.1:{_WEBHOOK_PORT}")
+    _helm_upgrade(cluster, SYSTEM_NAMESPACE, {"messages": {"secret": _MESSAGES}, "contact": "Platform team"})
+    received = kubectl("exec", f"deploy/{_MESSAGES}", "--", "python3", "-c", _RECEIVE_TEST_MESSAGE)
+    assert json.loads(received)["message"]
+    yield "Messages are turned on", "`fivespot test-message` in their Pod reaches a webhook"
+
+
+def _turn_guard_on(lent: LentHost) -> Facts:
+    lent.set_guard(enabled=True)
+    lent.hand_back()
+    assert not lent.has_receipt, "the host joined without a guard"
+    lent.lend()
+    lent.await_guard("Lent until")
+    yield "The guard is turned on", f"the host that {_RELEASE} lent comes back, and joins again with a guard"
+
+    lent.hand_back()
+    assert lent.has_receipt, lent.status.condition("HostVacated")
+    lent.await_guard("Yours")
+    lent.lend()
+    yield "A guarded hand-back", "the host confirms it, `ps` shows nothing of the cluster's, and it joins again"
+
+
+def _reclaim_by_agent(cluster: HostCluster, lent: LentHost) -> Facts:
+    lent.owner.sit_down(by_exec=False)
+    lent.await_free()
+    lent.owner.leave()
+    _fivespot(cluster, "reclaim", lent.host.name, "--end")
+    lent.await_joined()
+    yield "The owner starts a program", "the agent reports it; the host comes back, and joins again after the reclaim"
+
+
+def _roll_back(cluster: HostCluster, lent: LentHost) -> Facts:
+    """Take the steps of "Roll back" in docs/operate/install.md."""
+    _ready_pods(cluster, __version__)
+    lent.await_guard("Lent until")
+    before = lent.identities()
+    lent.set_guard(enabled=False)
+    _fivespot(cluster, "unhook", "-A")
+    image = {"tag": _RELEASE}
+    _helm_upgrade(cluster, SYSTEM_NAMESPACE, {"image": image, "messages": {"secret": ""}, "contact": ""})
+    _helm_upgrade(cluster, AGENT_NAMESPACE, {"image": image})
+    pods = _ready_pods(cluster, _RELEASE)
+    _fivespot(cluster, "unhook", "-A")
+    lent.await_guard("no end set")
+    lent.await_joined()
+    assert lent.identities() == before
+    yield f"Roll-back to {_RELEASE} with a guarded host", f"{pods}; the job runs on, and the host's time is lifted"
+
+    lent.hand_back()
+    lent.await_guard("Yours")
+    lent.lend()
+    lent.await_guard("The guard leaves them alone")
+    yield f"A hand-back under {_RELEASE}", "the host comes back, and joins again without a guard"
 
 
 def _join_first_host(cluster: HostCluster) -> None:
@@ -120,22 +182,19 @@ def _join_first_host(cluster: HostCluster) -> None:
     )
     machine = {"clusterName": CLUSTER, "version": f"v{KUBELET}", "infrastructureRef": infrastructure}
     machine["bootstrap"] = {"configRef": bootstrap}
-    api.create({"apiVersion": _MACHINE[0], "kind": _MACHINE[1], "metadata": metadata, "spec": machine})
+    api.create({"apiVersion": MACHINE[0], "kind": MACHINE[1], "metadata": metadata, "spec": machine})
     until(lambda: api.find("v1", "Node", host.name), what="the first host joins")
 
 
-def _install(cluster: HostCluster, chart: Path) -> None:
-    """Install or upgrade the manager and the agent, and wait as ``helm --wait`` does."""
-    image = {"image": {"repository": _REPOSITORY}}
-    manager = {
-        "nodeSelector": {"kubernetes.io/hostname": cluster.hosts[0].name},
-        "workloadAccess": {"namespaces": [NAMESPACE], "servers": [_SERVER]},
-    }
+def _helm_upgrade(cluster: HostCluster, namespace: str, changed_values: Json, chart: Path = CHART) -> None:
+    """Install or upgrade the release of a namespace, and wait for its Pods."""
     env = {"KUBECONFIG": str(cluster.plane.admin_kubeconfig), "KUBECACHEDIR": str(cluster.plane.folder / "helm")}
-    releases = (("fivespot", SYSTEM_NAMESPACE, manager), ("agent", AGENT_NAMESPACE, {"layout": "agent"}))
-    for name, namespace, values in releases:
-        command = ("upgrade", "--install", "--wait", "--timeout=5m", "--values=-", f"--namespace={namespace}")
-        run(HELM.find(), *command, name, chart, env=env, stdin=json.dumps(image | values))
+    options = ("--install", "--reuse-values", "--values=-", "--wait", "--timeout=5m", f"--namespace={namespace}")
+    run(HELM.find(), "upgrade", *options, "fivespot", chart, env=env, stdin=json.dumps(changed_values))
+
+
+def _fivespot(cluster: HostCluster, *arguments: str) -> None:
+    run(sys.executable, "-m", "fivespot.cli", *arguments, f"--kubeconfig={cluster.plane.admin_kubeconfig}")
 
 
 def _grant_access(cluster: HostCluster) -> None:
@@ -160,27 +219,15 @@ def _grant_access(cluster: HostCluster) -> None:
     )
 
 
-def _set_of(machine: Json) -> Json:
-    """Return a ScheduledMachineSet with the machine as its one host."""
-    spec = {"template": {"spec": machine["spec"]}, "hosts": [{"name": machine["metadata"]["name"]}]}
-    metadata = {"name": "lab", "namespace": NAMESPACE}
-    return {"apiVersion": "5spot.finos.org/v1alpha1", "kind": "ScheduledMachineSet", "metadata": metadata, "spec": spec}
-
-
-def _identities(cluster: HostCluster) -> set[str]:
-    api = cluster.plane.api
-    return {each["metadata"]["uid"] for each in (*api.list(*_MACHINE, NAMESPACE), *api.list("v1", "Node"))}
-
-
-def _ready_pods(cluster: HostCluster, version: str, *, agents: int) -> str:
+def _ready_pods(cluster: HostCluster, version: str) -> str:
     """Wait until all of fivespot's Pods run a version and pass their probes. None may have been restarted."""
     api = cluster.plane.api
 
     def containers() -> list[Json] | None:
-        managers, found = (api.list("v1", "Pod", namespace) for namespace in (SYSTEM_NAMESPACE, AGENT_NAMESPACE))
-        states = [pod["status"].get("containerStatuses", [{}])[0] for pod in (*managers, *found)]
+        managers, agents = (api.list("v1", "Pod", namespace) for namespace in (SYSTEM_NAMESPACE, AGENT_NAMESPACE))
+        states = [pod["status"].get("containerStatuses", [{}])[0] for pod in (*managers, *agents)]
         ready = all(state.get("ready") and state["image"] == f"{_REPOSITORY}:{version}" for state in states)
-        return states if ready and len(found) == agents else None
+        return states if ready and len(agents) == 1 else None
 
     states = until(containers, what=f"all Pods run {version} and are ready")
     assert not any(state["restartCount"] for state in states), states
@@ -189,8 +236,8 @@ def _ready_pods(cluster: HostCluster, version: str, *, agents: int) -> str:
 
 DEPLOYED = Proof(
     "deployed",
-    "Installed by the chart as Pods on a real kubelet, release 0.3.0 lends a second host with the agent. An upgrade "
-    "leaves that host in the cluster, and the new release gives it back.",
+    f"Running as Pods on a real kubelet, fivespot is upgraded from {_RELEASE}, has the guard turned on and is rolled "
+    "back, each while a host is lent. The host comes back and joins again each time.",
     steps(_prove, ("buildah",)),
     900.0,
 )
