@@ -61,10 +61,12 @@ def _prove(scratch: Path) -> Facts:
     run("env", f"--chdir={REPOSITORY}", sys.executable, "-m", "hatchling", "build", f"--directory={scratch}", "-twheel")
     [wheel] = scratch.glob("*.whl")
     commit = run("git", "-C", REPOSITORY, "rev-parse", "HEAD").strip()
+    # Older releases of pip refuse a Git URL without a host.
+    git_url = f"git+file://localhost{REPOSITORY}@{commit}"
     # The guides mostly wait.
     with ThreadPoolExecutor() as pool:
         from_wheel = pool.submit(_install_and_use, wheel.as_uri(), scratch / "wheel")
-        from_git = pool.submit(_install_and_use, f"git+{REPOSITORY.as_uri()}@{commit}", scratch / "git")
+        from_git = pool.submit(_install_and_use, git_url, scratch / "git")
         yield "From the wheel", from_wheel.result()
         yield "From a Git URL", from_git.result()
 
