@@ -77,10 +77,15 @@ def _play(cluster: HostCluster, old_chart: Path) -> Facts:
     yield from _turn_messages_on(cluster)
     yield from _turn_guard_on(lent)
     yield from _reclaim_by_agent(cluster, lent)
+    assert not _refused(cluster), _refused(cluster)
     yield from _roll_back(cluster, lent)
-    refused = [request for request in forbidden(cluster.plane) if ":5spot-" in request or f":{_ACCESS}:" in request]
-    assert not refused, refused
-    yield "Rights", f"no request of fivespot's accounts was forbidden; {_ready_pods(cluster, _RELEASE)}"
+    # Helm deletes the role of the messages together with their Deployment, whose Pods then cannot release the Lease.
+    assert all(f":{_MESSAGES}:" in request for request in _refused(cluster)), _refused(cluster)
+    yield "Rights", f"no request of an installed component was forbidden; {_ready_pods(cluster, _RELEASE)}"
+
+
+def _refused(cluster: HostCluster) -> list[str]:
+    return [request for request in forbidden(cluster.plane) if ":5spot-" in request or f":{_ACCESS}:" in request]
 
 
 def _install(cluster: HostCluster, lent: LentHost, chart: Path) -> Facts:
