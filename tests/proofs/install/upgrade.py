@@ -127,7 +127,7 @@ def _uninstall(cluster: BareCluster, fleet: _Fleet) -> Facts:
     fleet.steady.wait_gone()
     assert pod.stop() == 0
     cluster.helm("uninstall", "fivespot")
-    kubectl("delete", "-f", str(MANIFESTS / "crds"), "-f", str(MANIFESTS / "admission"))
+    kubectl("delete", "--ignore-not-found", "-f", str(MANIFESTS / "crds"), "-f", str(MANIFESTS / "admission"))
     assert not installed(_POLICIES)
     assert "5spot.finos.org" not in kubectl("get", "crd", "-o=name", "--selector=clusterctl.cluster.x-k8s.io")
     yield "Complete removal", "no machine, definition or policy is left, and no finalizer blocks it"
