@@ -31,7 +31,7 @@ from .controller_runtime import controller_runtime
 from .freezes import freezes
 from .fuzz.proof import fuzz
 from .hosts import hosts
-from .install import DEPLOYED, IMAGE, INSTALL, UPGRADE
+from .install import DEPLOYED, IMAGE, INSTALL, PACKAGE, UPGRADE
 from .load_balancer import load_balancer
 from .oldest import OLDEST
 from .proof import REPORTS, REPOSITORY, Budget, Proof, Result, current_commit
@@ -180,6 +180,7 @@ PROOFS = (
     INSTALL,
     UPGRADE,
     DEPLOYED,
+    PACKAGE,
 )
 
 
