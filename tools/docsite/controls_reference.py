@@ -10,7 +10,11 @@ from fivespot.lending.controls import ORDER, Cause, Drain, Freeze, HostTime
 
 from .markup import table
 
-_DRAINS: Final = {Drain.NONE: "no drain", Drain.BRIEF: f"a drain of {EMERGENCY_DRAIN.seconds} s", Drain.WHOLE: "drain"}
+_DRAINS: Final = {
+    Drain.NONE: "without a drain",
+    Drain.BRIEF: f"with a drain of {EMERGENCY_DRAIN.seconds} s",
+    Drain.WHOLE: "with a drain",
+}
 _HOST_TIMES: Final = {
     HostTime.LIFTED: "never",
     HostTime.MOVED: "no sooner than `minDrain` after its end",
@@ -37,7 +41,7 @@ def _row(row: Cause | Freeze) -> tuple[str, ...]:
     return (
         name,
         effect,
-        f"{'grace' if row.grace else 'no grace'}, {_DRAINS[row.drain]}",
+        f"{'after grace' if row.grace else 'at once'}, {_DRAINS[row.drain]}",
         f"`{row.want}`",
         row.ends,
         host,

@@ -163,7 +163,7 @@ reasons:
   StatusNotWritten: The API server refused the status.
   TooManySchedules: The references reach more than 128 schedules.
   Unreadable: An object that the schedule needs cannot be read.
-  WindowSkipped: A window lies in the hour that a clock change skips.
+  WindowSkipped: A window lies in the hour that a clock change skips, or is too short for a machine's hand-back.
 
   # ScheduledMachineSet
   EditsReplaced: The set changed a host whose ScheduledMachine somebody had edited.
