@@ -167,6 +167,10 @@ exchanges *ARGS:
     @uv pip sync --quiet --require-hashes --python .cache/exchanges requirements/runtime.txt requirements/exchanges.txt
     @.cache/exchanges/bin/python -m exchanges "$@"
 
+# Run every proof and benchmark, and write their results into the manual: about two hours (--help for options)
+check-release *ARGS:
+    @PYTHONPATH="$PYTHONPATH:tests" exec python -m releasecheck "$@"
+
 # Record the release in tests/releases, which all later ones are held to (--help for options)
 record *ARGS:
     @exec python -m compat "$@"

@@ -1,0 +1,48 @@
+"""The command lines of the steps."""
+
+from __future__ import annotations
+
+import re
+import shutil
+import sys
+from functools import cache
+from pathlib import Path
+
+from controlplane.versions import cache_root
+from fivespot import __version__
+from release.programs import REPOSITORY, ReleaseError, run, say
+
+from .plan import Step, seed_of
+
+
+def command_of(step: Step) -> list[str]:
+    """Return the command that runs a step and prints its result as JSON."""
+    module = "proofs" if step.recipe == "prove" else "benchmarks"
+    command = [sys.executable, "-m", module, *str(step).split(), "--output=json"]
+    if step.recipe == "prove":
+        command.append(f"--seed={seed_of(__version__)}")
+    if step.on_image_python:
+        command.append(f"--python={image_python()}")
+    return ["nice", "-n", "19", *command] if step.yields_cpu else command
+
+
+@cache
+def image_python() -> Path:
+    """Make an environment with the image's version of Python and only its packages, and return the interpreter.
+
+    :raises ReleaseError: it cannot be installed.
+    """
+    version = re.findall(r"lib/python(3\.\d+)", (REPOSITORY / "Containerfile").read_text())[0]
+    say(f"installing the image's packages on Python {version}")
+    # conda-forge builds with profile-guided optimization, as the image's Python is built. `.ci/run` shares the folder.
+    prefix = cache_root().with_name(f"python-{version}")
+    if not (prefix / "bin" / "python").exists():
+        if shutil.which("micromamba") is None:
+            raise ReleaseError(f"put micromamba on PATH, which installs Python {version} for the benchmarks")
+        run("micromamba", "create", "--yes", "--prefix", prefix, "--channel", "conda-forge", f"python={version}", "pip")
+    environment = REPOSITORY / ".cache" / "image-python"
+    run(prefix / "bin" / "python", "-m", "venv", "--clear", "--without-pip", environment)
+    python = environment / "bin" / "python"
+    locked = ("--no-deps", "--require-hashes", "--requirement", REPOSITORY / "requirements" / "runtime.txt")
+    run(sys.executable, "-m", "pip", "--python", python, "install", *locked)
+    return python

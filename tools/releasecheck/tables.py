@@ -1,0 +1,132 @@
+"""The tables of the manual, made from reports. Pure.
+
+A page names each table in a comment above it, as in ``<!-- ./dev check-release writes: sets -->``. A name that has no
+function here is that of a benchmark, whose rows are shown as they are.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from typing import Any, Final, TypeAlias
+
+from benchmarks._report import cell
+
+from .reports import Report
+
+ReportsByName: TypeAlias = Mapping[str, Report]
+_Rows: TypeAlias = Iterator[Sequence[object]]
+"""The heads of a table, and then its rows."""
+
+_MARKED_TABLE: Final = re.compile(r"^(<!-- \./dev check-release writes: (\w+) -->\n)(?:\n(?:\|.*\n)+)?", re.MULTILINE)
+
+
+def with_tables(page: str, reports: ReportsByName) -> str:
+    """Return a page in which every marked table is renewed."""
+
+    def renewed(marked: re.Match[str]) -> str:
+        comment, name = marked.groups()
+        heads, *rows = _TABLES[name](reports) if name in _TABLES else _benchmark(reports[name])
+        lines = [comment, _line(heads), "|---" * len(heads) + "|", *map(_line, rows)]
+        return "\n".join(lines) + "\n"
+
+    return _MARKED_TABLE.sub(renewed, page)
+
+
+def _line(values: Sequence[object]) -> str:
+    return "| " + " | ".join(" ".join(cell(value).split()).replace("|", "\\|") for value in values) + " |"
+
+
+def _benchmark(report: Report) -> _Rows:
+    rows = report.output["rows"]
+    # Readers can compare the columns of the programs themselves.
+    label, *columns = (column for column in rows[0] if not column.startswith("ratio to "))
+    yield f"`./dev bench {report.command}`", *columns
+    for row in rows:
+        yield row[label], *(row.get(column, "") for column in columns)
+
+
+def _row(report: Report, label: str) -> Any:
+    """Return the one row of a benchmark whose first cell matches a regular expression."""
+    [row] = (row for row in report.output["rows"] if re.fullmatch(label, next(iter(row.values()))))
+    return row
+
+
+def _proofs(reports: ReportsByName) -> _Rows:
+    yield "`./dev prove`", "What it checks", "Result"
+    for name, report in reports.items():
+        if proof := report.output.get("proofs", {}).get(name):
+            result = proof["summary"] if report.passed else f"**It fails:** {'; '.join(proof['failures'][:3])}"
+            yield f"`{report.command}`", proof["claim"], result
+
+
+def _manager(reports: ReportsByName) -> _Rows:
+    yield "Measurement", "Result", "`./dev bench`"
+    small = _row(reports["footprint"], r"here, pod: one machine, all \d+ kinds")["MiB"]
+    yield "Memory with one machine and a schedule of each kind", f"{small:.0f} MiB", "`footprint`"
+
+    fleet = reports["fleet"]
+    started = _row(fleet, "here: start")["MiB"]
+    peak = _row(fleet, "here: on")["peak MiB"]
+    aged = _row(fleet, "here: start with full histories")["MiB"]
+    what = f"Memory with {fleet.output['machines']:,} new machines, after the start / at the peak of a flip"
+    yield what, f"{started:.0f} / {peak:.0f} MiB", "`fleet`"
+    yield "Memory after the start, when each of them has a full history", f"{aged:.0f} MiB", "the same"
+
+    machines = reports["machines"]
+
+    def on_and_off(figure: str) -> str:
+        return " / ".join(f"{_row(machines, f'{flip}: {figure}')['here']:.1f}" for flip in ("on", "off"))
+
+    start = _row(machines, "start: CPU s")["here"]
+    yield f"CPU time to start with {machines.output['machines']:,} machines", f"{start:.1f} s", f"`{machines.command}`"
+    yield "Wall time to turn all of them on / off", f"{on_and_off('whole flip s')} s", "the same"
+    yield "CPU time to turn one machine on / off", f"{on_and_off('CPU s per 1000')} ms", "the same"
+    yield "CPU time of the control plane for that", f"{on_and_off('control plane CPU s per 1000')} ms", "the same"
+
+    counted = reports["reconcile"]
+    calls = " / ".join(f"{row['calls']:,}" for row in counted.output["rows"])
+    yield "Calls of fivespot's functions for that", calls, f"`{counted.command}`"
+
+
+def _plugin(reports: ReportsByName) -> _Rows:
+    yield f"`./dev bench {reports['plugin'].command}`", "Wall time (s)"
+    for row in reports["plugin"].output["rows"]:
+        command, _, figure = row["what"].partition(": ")
+        if figure == "wall s":
+            yield f"`{command}`", round(row["here"], 2)
+
+
+def _hosts(reports: ReportsByName) -> _Rows:
+    yield "Measurement", "Result", "`./dev bench`"
+    guard = _row(reports["guard"], "guarded")
+    yield "The guard before the drain", f"{guard['% of a core']:.2f}% of a core", f"`{reports['guard'].command}`"
+    requests = " / ".join(cell(guard[f"{sender}'s requests/min"]) for sender in ("guard", "manager"))
+    yield "Requests a minute of the guard / of the manager for that machine", requests, "the same"
+    for row in reports["agent"].output["rows"]:
+        what = f"The agent among {round(row['processes'], -2):,} processes, with {row['what'].removeprefix('here: ')}"
+        yield what, f"{row['% of a core']:.1f}% of a core, {row['peak MiB']:.0f} MiB", "`agent`"
+    for row in reports["emergency"].output["rows"]:
+        what = f"From {row['what']} to the deletion of the Machine, median / longest"
+        yield what, f"{row['median s']:.1f} / {row['longest s']:.1f} s", f"`{reports['emergency'].command}`"
+
+
+def _image_and_ui(reports: ReportsByName) -> _Rows:
+    yield "Measurement", "Result", "`./dev prove`"
+    for name, fact in (
+        ("image", "Image for amd64, compressed"),
+        ("ui", "Manager with 5,000 machines, resident"),
+        ("ui", "The page's files, compressed"),
+        ("ui", "From signing in to 5,000 machines"),
+        ("ui", "An update of all 5,000 rows"),
+    ):
+        yield fact, reports[name].output["proofs"][name]["facts"].get(fact, "not measured"), f"`{name}`"
+
+
+_TABLES: Final[Mapping[str, Callable[[ReportsByName], _Rows]]] = {
+    "proofs": _proofs,
+    "manager": _manager,
+    "plugin": _plugin,
+    "on_hosts": _hosts,
+    "image_and_ui": _image_and_ui,
+}
