@@ -101,7 +101,11 @@ def build(
     say(f"building fivespot {version} for {architecture}: about two minutes")
     with tempfile.TemporaryDirectory() as scratch:
         id_file = Path(scratch) / "id"
+        # buildah 1.28 looks a LABEL up in its cache before it expands arguments, and would reuse an older image.
+        recipe = Path(scratch) / "Containerfile"
+        recipe.write_text((context / "Containerfile").read_text().replace("$REVISION", commit))
         options = [
+            f"--file={recipe}",
             *("--isolation=chroot", "--layers", "--force-rm", "--identity-label=false", f"--no-cache={not cached}"),
             *(f"--platform=linux/{architecture}", f"--timestamp={timestamp}", f"--tag={name}"),
             *(f"--build-arg={key}={value}" for key, value in arguments.items()),

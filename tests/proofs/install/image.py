@@ -50,6 +50,8 @@ def _release_and_install(host: str, scratch: Path) -> Facts:
         image.layout.parent.mkdir()
         copy = ("copy", "--src-tls-verify=false", f"docker://{reference}", f"oci:{image.layout}")
         run("skopeo", f"--override-arch={architecture}", *copy, env=login)
+        revision = image.config["config"]["Labels"]["org.opencontainers.image.revision"]
+        assert revision.removesuffix("-dirty") == run("git", "-C", REPOSITORY, "rev-parse", "HEAD").strip(), revision
         pulled[architecture] = Unpacked.of(image)
         yield f"{architecture}, pulled by that digest", _inspect(image, pulled[architecture], architecture)
         yield f"Image for {architecture}, compressed", f"{image.size / 1e6:.0f} MB"
