@@ -35,6 +35,7 @@ from ._process import PATIENCE, cpu_seconds, memory, wait_idle
 from ._report import Row, parser, positive, progress, report
 
 _MOST_GROWTH = 12
+_OPERATORS = "operators@example.com"
 _NAME = "lab"
 """Of the namespace, the set and its schedule."""
 _METADATA = {"name": _NAME, "namespace": _NAME}
@@ -61,7 +62,9 @@ class _Night:
             "",
             _NAME,
             _SCHEDULE | {"name": _NAME},
-            handback={"deadline": "0s", "onScheduleFailure": "HandBack", "enforceOnHost": True},
+            # The played drains take minutes for a large set, and must make no host late.
+            handback={"deadline": "1h", "onScheduleFailure": "HandBack", "enforceOnHost": True},
+            nodeDrainTimeout="30m",
             bootstrapSpec={"apiVersion": WORKER_CONFIGS.api_version, "kind": WORKER_CONFIGS.kind, "spec": {}},
         )
         spec = {"template": {"spec": member["spec"]}, "hosts": self._hosts}
@@ -95,7 +98,12 @@ class _Night:
     def await_mails(self) -> None:
         self._play(self._silent, PlayedMachine.finalize)
         owners = {host["owners"]["users"][0] for host in self._silent}
-        eventually(lambda: owners <= {mail["X-RcptTo"] for mail in self._inbox}, PATIENCE, what="the mails", poll=1)
+        eventually(lambda: owners <= self._recipients(), PATIENCE, what="the mails", poll=1)
+        if others := self._recipients() - owners - {_OPERATORS}:
+            raise RuntimeError(f"{len(others)} owners got a mail although their hosts sent a receipt")
+
+    def _recipients(self) -> set[str]:
+        return {mail["X-RcptTo"] for mail in self._inbox}
 
     def _patch_spec(self, kind: Json, **spec: object) -> None:
         self._api.patch(kind["apiVersion"], kind["kind"], _NAME, _NAME, {"spec": spec})
@@ -127,7 +135,7 @@ def _messenger(plane: ControlPlane, mail_url: str) -> ManagerProcess:
     secret = plane.folder / "destinations"
     secret.mkdir()
     (secret / "owners").write_text(mail_url)
-    (secret / "operators").write_text(f"{mail_url}&to=operators@example.com")
+    (secret / "operators").write_text(f"{mail_url}&to={_OPERATORS}")
     flags = ["--controllers=messages", "--message-state=5spot-messages", "--owner-domains=example.com"]
     return ManagerProcess(plane, *flags, f"--message-destinations={secret}", account="5spot-messages")
 
