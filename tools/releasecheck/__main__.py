@@ -24,7 +24,7 @@ It takes about two hours on two idle cores, and needs root and the programs that
   ./dev check-release life hosts    run these steps again, as after a repair that touches only them
   ./dev check-release --status      run nothing, and show the state of each step
 
-Reports and logs are kept in .cache/check-release. The manual is written once every step has a result.
+Reports and logs are kept in .cache/check-release. The manual names each step that has no result.
 Exit code: 0 every step has passed, 1 some have failed or not run, 2 wrong arguments.
 """
 _MANUAL = REPOSITORY / "docs"
@@ -41,8 +41,10 @@ def main() -> int:
         if any(step.on_image_python for step in chosen):
             # It is needed only in the last stage, but should not fail that late.
             image_python()
-        runner.run(STAGES, chosen)
-        _write_manual(reports)
+        try:
+            runner.run(STAGES, chosen)
+        finally:
+            _write_manual(reports)
     states = {step: runner.state(step) for step in STEPS.values()}
     _print_states(states, reports, given.output)
     return int(any(state in {State.FAILED, State.NOT_RUN} for state in states.values()))
@@ -63,14 +65,12 @@ def _arguments() -> argparse.Namespace:
 
 def _write_manual(reports: Reports) -> None:
     results = {name: report for name, step in STEPS.items() if (report := reports.find(step)) and report.output}
-    if missing := [name for name in STEPS if name not in results]:
-        say(f"the manual is unchanged, because these steps have no result: {', '.join(missing)}")
-        return
     for name in ("reliability.md", "performance.md"):
         page = _MANUAL / "reference" / name
         page.write_text(with_tables(page.read_text(), results))
         say(f"wrote {page}")
-    draw_charts(results["peers"].output, _MANUAL / "images")
+    if "peers" in results:
+        draw_charts(results["peers"].output, _MANUAL / "images")
 
 
 def _print_states(states: dict[Step, State], reports: Reports, output: str) -> None:

@@ -12,21 +12,40 @@ from typing import Any, Final, TypeAlias
 
 from benchmarks._report import cell
 
+from .plan import STEPS
 from .reports import Report
 
 ReportsByName: TypeAlias = Mapping[str, Report]
 _Rows: TypeAlias = Iterator[Sequence[object]]
 """The heads of a table, and then its rows."""
 
+_NO_RESULT: Final = "**There is no result for this release.**"
 _MARKED_TABLE: Final = re.compile(r"^(<!-- \./dev check-release writes: (\w+) -->\n)(?:\n(?:\|.*\n)+)?", re.MULTILINE)
 
 
+class _NoResultError(Exception):
+    """A table needs the step of this name, which has not run or has crashed."""
+
+
+class _Results(dict[str, Report]):
+    def __missing__(self, name: str) -> Report:
+        raise _NoResultError(name)
+
+
 def with_tables(page: str, reports: ReportsByName) -> str:
-    """Return a page in which every marked table is renewed."""
+    """Return a page in which every marked table is renewed. No figure of an earlier run stays.
+
+    :param reports: of the steps that have a result.
+    """
+    results = _Results(reports)
 
     def renewed(marked: re.Match[str]) -> str:
         comment, name = marked.groups()
-        heads, *rows = _TABLES[name](reports) if name in _TABLES else _benchmark(reports[name])
+        try:
+            heads, *rows = _TABLES[name](results) if name in _TABLES else _benchmark(results[name])
+        except _NoResultError as missing:
+            heads = ["Step", "Result"]
+            rows = [[f"`{missing}`", _NO_RESULT]]
         lines = [comment, _line(heads), "|---" * len(heads) + "|", *map(_line, rows)]
         return "\n".join(lines) + "\n"
 
@@ -54,10 +73,14 @@ def _row(report: Report, label: str) -> Any:
 
 def _proofs(reports: ReportsByName) -> _Rows:
     yield "`./dev prove`", "What it checks", "Result"
-    for name, report in reports.items():
-        if proof := report.output.get("proofs", {}).get(name):
-            result = proof["summary"] if report.passed else f"**It fails:** {'; '.join(proof['failures'][:3])}"
-            yield f"`{report.command}`", proof["claim"], result
+    for step in (step for step in STEPS.values() if step.recipe == "prove"):
+        report = reports.get(step.name)
+        if report is None:
+            yield f"`{step}`", "See `./dev prove --help`.", _NO_RESULT
+            continue
+        proof = report.output["proofs"][step.name]
+        result = proof["summary"] if report.passed else f"**It fails:** {'; '.join(proof['failures'][:3])}"
+        yield f"`{step}`", proof["claim"], result
 
 
 def _manager(reports: ReportsByName) -> _Rows:

@@ -106,3 +106,10 @@ def test_the_manual_shows_the_failure_of_a_proof_instead_of_its_summary():
     renewed = with_tables("<!-- ./dev check-release writes: proofs -->\n", reports)
     assert "host-3 is late" in renewed
     assert "All pass." not in renewed
+
+
+def test_a_step_without_a_result_is_named_and_keeps_no_figure_of_an_earlier_run():
+    page = "<!-- ./dev check-release writes: manager -->\n\n| Memory |\n|---|\n| 77 MiB |\n"
+    renewed = with_tables(page + "\n<!-- ./dev check-release writes: proofs -->\n", {})
+    assert "77" not in renewed
+    assert all(f"`{name}" in renewed for name in ("footprint", *(proof.name for proof in PROOFS)))
