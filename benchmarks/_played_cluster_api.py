@@ -63,9 +63,9 @@ class PlayedMachine:
         self._api.patch(*self._address, {"metadata": {"finalizers": None}})
 
     def _await_metadata(self, what: str, matches: Callable[[Json], bool]) -> Json:
-        def matching_metadata() -> Json | None:
+        def matching_metadata() -> Json:
             machine = self._api.find(*self._address)
-            return machine["metadata"] if machine and matches(machine["metadata"]) else None
+            return machine["metadata"] if machine and matches(machine["metadata"]) else {}
 
         return eventually(matching_metadata, PATIENCE, what=f"Machine {self._name} {what}", poll=0.2)
 

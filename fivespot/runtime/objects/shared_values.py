@@ -35,7 +35,7 @@ _maps: dict[int, dict[str, str]] = {}
 class _Share:
     """Return the copy of a string that others hold already, or the string itself.
 
-    Programs may rely on two things: the argument may be passed by name, and a class that stores ``share`` does not bind it
+    Programs may rely on two things: the argument has a name, and a class that stores ``share`` does not bind it
     as a method. A function allows only the first, and :data:`share_string` only the second.
     """
 
