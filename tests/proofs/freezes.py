@@ -9,6 +9,7 @@ from __future__ import annotations
 
 import os
 import signal
+import threading
 import time
 from collections import Counter
 from collections.abc import Callable, Iterator, Sequence
@@ -286,10 +287,11 @@ def freezes(budget: Budget) -> Result:
     tried: Counter[str] = Counter()
     harm = {work: Harm() for work in _SETUPS}
     failures: list[str] = []
+    stopping = threading.Event()
 
     def work_on(pair: Pair) -> None:
         for number in numbers:
-            if time.monotonic() >= end:
+            if stopping.is_set() or time.monotonic() >= end:
                 return
             point = order[number % len(order)]
             try:
@@ -311,7 +313,7 @@ def freezes(budget: Budget) -> Result:
         _allow_leases(plane.api)
         provider = ProviderKind(plane.api, "Played")
         provider.install()
-        _run_pairs([Pair(plane, provider, number) for number in range(_PAIRS)], work_on)
+        _run_pairs([Pair(plane, provider, number) for number in range(_PAIRS)], work_on, stopping)
     return Result(_facts(tried, harm), failures, summary=f"None of {tried.total()} freezes does harm.")
 
 
@@ -337,13 +339,16 @@ def _lease(number: int) -> str:
     return f"freezes-{number}"
 
 
-def _run_pairs(pairs: Sequence[Pair], work_on: Callable[[Pair], None]) -> None:
+def _run_pairs(pairs: Sequence[Pair], work_on: Callable[[Pair], None], stopping: threading.Event) -> None:
     try:
         for pair in pairs:
             pair.start()
         with ThreadPoolExecutor(len(pairs)) as pool:
-            for done in [pool.submit(work_on, pair) for pair in pairs]:
-                done.result()
+            try:
+                list(pool.map(work_on, pairs))
+            finally:
+                # Ctrl-C ends the managers too, so each further freeze would only wait for its time limit.
+                stopping.set()
     finally:
         for pair in pairs:
             pair.stop()
