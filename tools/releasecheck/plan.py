@@ -37,16 +37,11 @@ _PROOFS: Final[Stage] = (
         Step("prove", "life", "--cases 150", yields_cpu=True),
         Step("prove", "simulation", "--cases 150", yields_cpu=True),
         Step("prove", "handback", "--cases 150", yields_cpu=True),
-        Step("prove", "mutants", yields_cpu=True),
-        Step("prove", "answers", "--cases 300", yields_cpu=True),
-        Step("prove", "fuzz", "--for 120", yields_cpu=True),
-        Step("bench", "jobs", "--hosts 10 --nights 5", yields_cpu=True),
-        Step("bench", "reconcile", "--machines 20 --count", yields_cpu=True),
     ),
     (
         Step("prove", "hosts"),
-        Step("prove", "long"),
         Step("prove", "oldest"),
+        Step("prove", "comparison"),
         Step("prove", "soak", "--for 600"),
     ),
     (
@@ -57,8 +52,18 @@ _PROOFS: Final[Stage] = (
         Step("prove", "upgrade"),
         Step("prove", "package"),
         Step("prove", "freezes", "--cases 60"),
-        Step("prove", "comparison"),
         Step("prove", "envtest"),
+    ),
+)
+# Some of the long tests give thousands of machines a limited time, so only steps that yield run beside them.
+_LONG_TESTS: Final[Stage] = (
+    (Step("prove", "long"),),
+    (
+        Step("prove", "mutants", yields_cpu=True),
+        Step("prove", "answers", "--cases 300", yields_cpu=True),
+        Step("prove", "fuzz", "--for 120", yields_cpu=True),
+        Step("bench", "jobs", "--hosts 10 --nights 5", yields_cpu=True),
+        Step("bench", "reconcile", "--machines 20 --count", yields_cpu=True),
     ),
 )
 # These measure hosts that are nearly idle.
@@ -80,7 +85,7 @@ _ALONE: Final[Lane] = (
     Step("bench", "peers", "--declared --larger 10000", on_image_python=True),
 )
 
-STAGES: Final[Sequence[Stage]] = (_PROOFS, _ON_TEST_HOSTS, (_ALONE,))
+STAGES: Final[Sequence[Stage]] = (_PROOFS, _LONG_TESTS, _ON_TEST_HOSTS, (_ALONE,))
 STEPS: Final = {step.name: step for stage in STAGES for lane in stage for step in lane}
 
 
