@@ -37,7 +37,7 @@ class _Hang(BaseException):
 
 
 class Fuzzer:
-    """The inputs and findings of one target. All times are CPU time of the process, as a reader may use a thread.
+    """The inputs and findings of one target. All times are CPU time of this thread, so a target must use no other.
 
     :ivar findings: the shortest input for each failure.
     """
@@ -80,9 +80,9 @@ class Fuzzer:
         data = repeated.to(size + next(self._extra) * len(repeated.repeated))
         gc.disable()
         try:
-            began = time.process_time()
+            began = time.thread_time()
             self.feed(data, str(repeated))
-            return time.process_time() - began
+            return time.thread_time() - began
         finally:
             gc.enable()
 
@@ -128,11 +128,11 @@ def _explore(fuzzer: Fuzzer, corpus: Sequence[bytes], seed: int, seconds: float)
 
     insert()
     # Each stage has a time of its own, so that a slow one cannot crowd out the next.
-    end = time.process_time() + 0.4 * seconds
-    while time.process_time() < end:
+    end = time.thread_time() + 0.4 * seconds
+    while time.thread_time() < end:
         fuzzer.feed(variant(rng.choice(corpus), rng))
-    end = time.process_time() + 0.4 * seconds
-    while time.process_time() < end:
+    end = time.thread_time() + 0.4 * seconds
+    while time.thread_time() < end:
         fuzzer.measure(pump(rng.choice(corpus), rng))
 
 

@@ -28,6 +28,7 @@ from fivespot.providers.sdk.override_spec import read_records, write_records
 from fivespot.providers.sdk.overrides import Override, apply_overrides
 from fivespot.providers.sdk.status import DECISION_FAILED, INVALID_SPEC
 from fivespot.runtime.client.kubeconfig import load_kubeconfig
+from fivespot.runtime.clock import InlineOffload
 from fivespot.runtime.errors import ConfigError, ProtocolError
 from fivespot.runtime.manager.lease import claim, read_lease
 from fivespot.runtime.objects import UNDECODABLE, Key, Object, Resource
@@ -54,7 +55,7 @@ async def kubeconfig(data: bytes) -> bool:
         path = Path(folder) / "config"
         path.write_bytes(data)
         try:
-            await load_kubeconfig(NOW, paths=[path])
+            await load_kubeconfig(NOW, paths=[path], offload=InlineOffload())
         except ConfigError as error:
             message = str(error)
         else:

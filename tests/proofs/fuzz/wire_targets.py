@@ -78,7 +78,8 @@ def headers(data: bytes) -> bool:
 async def http_responses(data: bytes) -> bool:
     """A response is the same however the network divides it."""
     whole = await _response(data, len(_BUFFER.view))
-    assert whole == await _response(data, 1 + len(data) // 200), "depends on the size of packets"
+    small_packet = min(1 + len(data) // 200, len(_BUFFER.view))
+    assert whole == await _response(data, small_packet), "depends on the size of packets"
     return whole is not None
 
 
