@@ -30,7 +30,12 @@ def updated(ledger: Ledger, fleet: Fleet, operators: Collection[str], now: datet
     """
     watched = [case for case in _with_doubts_of_deleted(ledger, fleet, now) if fleet.watches(case.namespace)]
     current = [case for case in watched if fleet.is_current(case.namespace)]
-    servers = [server for server in fleet.servers.values() if fleet.is_current(server.key.namespace)]
+    with_case = {case.key for case in current}
+    servers = [
+        server
+        for key, server in fleet.servers.items()
+        if (server.may_have_news(now) or key in with_case) and fleet.is_current(key.namespace)
+    ]
     cases = [
         *(_while_stale(case, now) for case in watched if not fleet.is_current(case.namespace)),
         *_problem_cases([case for case in current if case.booking is None], servers, now),

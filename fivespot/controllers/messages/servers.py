@@ -5,7 +5,7 @@ from __future__ import annotations
 import zlib
 from collections.abc import Mapping
 from dataclasses import dataclass, field
-from datetime import datetime
+from datetime import UTC, datetime
 from typing import Any, Final
 
 import msgspec
@@ -16,6 +16,7 @@ from fivespot.contract.reclaim import Reclaim, read_reclaims
 from fivespot.lending.bookings import MAX_RECLAIMS
 from fivespot.lending.health import Health, health_of, with_missed_booking
 from fivespot.lending.host_status import read_unconfirmed
+from fivespot.lending.owner_words import return_problem
 from fivespot.lending.owners import owners_of
 from fivespot.lending.servers import Server, read_server, server_of
 from fivespot.lending.status import Status, mapping_at, text_at
@@ -60,6 +61,7 @@ class WatchedServer:
     :param unconfirmed_addresses: where jobs may still run. The spec may name another address by now.
     :param owners: the users and groups, as a message names them.
     :param mailboxes: the addresses of those owners who get mail.
+    :param quiet_until: before this instant, its status gives no cause for a message.
     :param bookings: the reclaims whose authors get mail, each with that address, by the key of their annotation.
     :param moved: clusterctl has copied it to another cluster, and deletes it here.
     """
@@ -74,6 +76,7 @@ class WatchedServer:
     status: Status
     status_checksum: int
     reported_health: Health
+    quiet_until: datetime
     reclaims: tuple[Reclaim, ...]
     bookings: Mapping[str, tuple[Reclaim, str]]
     deleting: bool
@@ -82,6 +85,10 @@ class WatchedServer:
     @property
     def history_since(self) -> str:
         return text_at(mapping_at(self.status.raw, "history"), "since")
+
+    def may_have_news(self, now: datetime) -> bool:
+        """Whether it is worth judging. All servers are asked every few seconds, so the answer has to be cheap."""
+        return bool(self.reclaims) or now >= self.quiet_until
 
     def health_at(self, now: datetime) -> Health:
         """Return the health with what only a clock shows: a controller that is dead reports no missed deadline."""
@@ -112,6 +119,7 @@ def read_watched(obj: Object, settings: MessageSettings) -> WatchedServer:
     body = obj.decode(truncate=True)
     spec = mapping_at(body, "spec")
     status = Status(body.get("status"))
+    health = health_of(status, obj.head.generation)
     owners = owners_of(spec)
     reclaims = tuple(read_reclaims(obj.head.annotations))
     identity = server_of(spec)
@@ -126,7 +134,8 @@ def read_watched(obj: Object, settings: MessageSettings) -> WatchedServer:
         mailboxes=tuple(dict.fromkeys(filter(None, map(settings.mailbox_of, owners.users)))),
         status=status,
         status_checksum=zlib.crc32(msgspec.json.encode(status.raw, order="sorted")),
-        reported_health=health_of(status, obj.head.generation),
+        reported_health=health,
+        quiet_until=_quiet_until(health, status),
         reclaims=reclaims,
         bookings={
             reclaim.key: (reclaim, mailbox)
@@ -136,6 +145,12 @@ def read_watched(obj: Object, settings: MessageSettings) -> WatchedServer:
         deleting=obj.head.deleting,
         moved=names.ANNOTATION_DELETE_FOR_MOVE in obj.head.annotations,
     )
+
+
+def _quiet_until(health: Health, status: Status) -> datetime:
+    if return_problem(health) is not None or status.unconfirmed:
+        return datetime.min.replace(tzinfo=UTC)
+    return health.deadline.gone_by or datetime.max.replace(tzinfo=UTC)
 
 
 def _address(server: Server | None) -> str:
