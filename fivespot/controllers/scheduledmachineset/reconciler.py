@@ -72,8 +72,9 @@ _RUNS: Final = 10
 """Each run reads all members, so the writes of a run grow with the set, and the number of runs does not."""
 _GATHER: Final = 0.25
 """Seconds for which changes of members are collected: they come in bursts, and each run reads all members."""
-_GATHER_PER_MEMBER: Final = _GATHER / 200
-"""A larger set collects for longer. Its bursts last longer too, so their cost would otherwise grow with its square."""
+_SMALL_SET: Final = 200
+_GATHER_PER_MEMBER: Final = 0.0025
+"""For each member beyond a small set. A large set has longer bursts, whose cost would otherwise be quadratic."""
 _RETRY_FAILED: Final = 10.0
 _RETRY_REFUSED: Final = 60.0
 _HOSTS_PER_SECOND: Final = 200
@@ -162,7 +163,7 @@ class SetReconciler:
         """Return how long a set collects changes of members before it runs."""
         record = self.records.get(key)
         members = 0 if record is None else len(record.members)
-        return max(_GATHER, members * _GATHER_PER_MEMBER)
+        return _GATHER + max(0, members - _SMALL_SET) * _GATHER_PER_MEMBER
 
     def member_changed(self, change: Change) -> list[Key]:
         """Note what only the deletion of a member tells; return the sets that list its name or get its totals."""
