@@ -26,5 +26,5 @@ def run_pytest(arguments: Sequence[str], **environment: str) -> Result:
     failures = [line.partition(" - ")[0] for line in lines if re.match(r"(FAILED|ERROR) \S", line)]
     if not failures and (pytest.returncode or "passed" not in counts):
         failures = [f"pytest ended with code {pytest.returncode}: {totals}"]
-    skipped = f", and {counts['skipped']} are skipped" if "skipped" in counts else ""
+    skipped = f" ({counts['skipped']} skipped)" if "skipped" in counts else ""
     return Result([("Tests", totals)], failures, summary=f"{counts.get('passed', 0):,} tests pass{skipped}.")
