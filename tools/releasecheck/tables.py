@@ -63,6 +63,8 @@ def _benchmark(report: Report) -> _Rows:
     yield f"`./dev bench {report.command}`", *columns
     for row in rows:
         yield row[label], *(row.get(column, "") for column in columns)
+    if not report.passed:
+        yield "**These figures fail the benchmark's check.**", *("" for _ in columns)
 
 
 def _row(report: Report, label: str) -> Any:

@@ -108,6 +108,14 @@ def test_the_manual_shows_the_failure_of_a_proof_instead_of_its_summary():
     assert "All pass." not in renewed
 
 
+def test_the_table_of_a_failed_benchmark_keeps_its_figures_and_has_a_further_row():
+    page = "<!-- ./dev check-release writes: sets -->\n"
+    output = {"rows": [{"what": "CPU time", "growth": 23}]}
+    passed = with_tables(page, {"sets": Report("sets", "", True, 1.0, output)})
+    failed = with_tables(page, {"sets": Report("sets", "", False, 1.0, output)})
+    assert failed.splitlines()[:-1] == passed.splitlines()
+
+
 def test_a_step_without_a_result_is_named_and_keeps_no_figure_of_an_earlier_run():
     page = "<!-- ./dev check-release writes: manager -->\n\n| Memory |\n|---|\n| 77 MiB |\n"
     renewed = with_tables(page + "\n<!-- ./dev check-release writes: proofs -->\n", {})
