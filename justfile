@@ -168,6 +168,7 @@ exchanges *ARGS:
     @.cache/exchanges/bin/python -m exchanges "$@"
 
 # Run every proof and benchmark, and write their results into the manual: about two hours (--help for options)
+[no-exit-message]
 check-release *ARGS:
     @PYTHONPATH="$PYTHONPATH:tests" exec python -m releasecheck "$@"
 

@@ -5,6 +5,7 @@ from __future__ import annotations
 import argparse
 import json
 import sys
+from collections import Counter
 
 from fivespot import __version__
 from release.programs import REPOSITORY, ReleaseError, say
@@ -24,8 +25,11 @@ It takes about two hours on two idle cores, and needs root and the programs that
   ./dev check-release life hosts    run these steps again, as after a repair that touches only them
   ./dev check-release --status      run nothing, and show the state of each step
 
-Reports and logs are kept in .cache/check-release. The manual names each step that has no result.
-Exit code: 0 every step has passed, 1 some have failed or not run, 2 wrong arguments.
+Reports and logs are kept in this checkout's .cache/check-release. Every run writes all tables from these reports alone,
+so a step without one loses its figures. To try a step and leave the manual alone, use ./dev prove or ./dev bench.
+
+Exit code: 0 every step has passed, 1 some have failed or not run, 2 wrong arguments. A step that has "passed on earlier
+code" counts as passed, because it is for you to judge whether a repair touches it.
 """
 _MANUAL = REPOSITORY / "docs"
 
@@ -58,6 +62,8 @@ def _arguments() -> argparse.Namespace:
     parser.add_argument("--status", action="store_true", help="run nothing and write nothing")
     parser.add_argument("-o", "--output", choices=["table", "json"], default="table", help="default: %(default)s")
     given = parser.parse_args()
+    if given.status and given.names:
+        parser.error("--status shows every step; leave out the names")
     if unknown := [name for name in given.names if name not in STEPS]:
         parser.error(f"no step is named {', '.join(unknown)}; there are {', '.join(STEPS)}")
     return given
@@ -69,6 +75,8 @@ def _write_manual(reports: Reports) -> None:
         page = _MANUAL / "reference" / name
         page.write_text(with_tables(page.read_text(), results))
         say(f"wrote {page}")
+    if missing := len(STEPS) - len(results):
+        say(f"warning: the manual now lacks the results of {missing} of the steps; run them before you commit it")
     if "peers" in results:
         draw_charts(results["peers"].output, _MANUAL / "images")
 
@@ -83,6 +91,7 @@ def _print_states(states: dict[Step, State], reports: Reports, output: str) -> N
         return
     for row in rows:
         print("{step:12} {seconds:5} s  {state}".format_map(row))
+    print(", ".join(f"{count} {state}" for state, count in Counter(states.values()).items()))
 
 
 if __name__ == "__main__":
@@ -91,5 +100,5 @@ if __name__ == "__main__":
     except ReleaseError as error:
         sys.exit(f"error: {error}")
     except KeyboardInterrupt:
-        say("interrupted; ./dev check-release goes on from here")
+        say("interrupted; the reports of finished steps are kept, and --status shows what is left")
         sys.exit(130)
