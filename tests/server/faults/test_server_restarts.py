@@ -160,6 +160,8 @@ def works(plane: ControlPlane, since: int, seconds: float) -> bool:
     return False
 
 
+# Python 3.11.7's ssl module leaks the socket of the test's own client if the server resets it before the handshake.
+@pytest.mark.filterwarnings("ignore:unclosed <ssl.SSLSocket:ResourceWarning")
 @pytest.mark.slow
 @pytest.mark.parametrize(
     ("restarts", "each"),
