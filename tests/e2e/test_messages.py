@@ -25,7 +25,7 @@ from support.messages import SHIPPED
 from support.rbac import as_account
 from support.rig import Rig
 
-pytestmark = [pytest.mark.slow, pytest.mark.contract("G1", "G3", "G9")]
+pytestmark = [pytest.mark.slow, pytest.mark.first, pytest.mark.contract("G1", "G3", "G9")]
 
 ACCOUNT = "5spot-messages"
 TOKEN = "s3cr3tT0ken"

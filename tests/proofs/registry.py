@@ -95,8 +95,12 @@ def mutants(budget: Budget) -> Result:
 
 def long_tests(budget: Budget) -> Result:
     """Run the tests of the real servers that ./dev test-real leaves out as long."""
-    chosen = ["tests/e2e", "tests/server", "--server=real", "--long", "-m", "long"]
-    return run_pytest([*chosen, "-n", str(2 * budget.jobs), "--dist=loadfile", "--no-loadscope-reorder"])
+    chosen = ["tests/e2e", "tests/server", "--server=real", "--long"]
+    side_by_side = ["-n", str(2 * budget.jobs), "--dist=loadfile", "--no-loadscope-reorder"]
+    alone = run_pytest([*chosen, "-m", "long and alone"])
+    others = run_pytest([*chosen, "-m", "long and not alone", *side_by_side])
+    facts = [*((f"{name} that run alone", value) for name, value in alone.facts), *others.facts]
+    return Result(facts, [*alone.failures, *others.failures], summary=f"Besides those that run alone, {others.summary}")
 
 
 def ui(_: Budget) -> Result:
