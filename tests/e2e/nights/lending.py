@@ -201,7 +201,11 @@ class Lending:
 
     def await_job(self) -> None:
         def works() -> bool:
-            return JOB in list_processes(self.host).of_cluster and self.status.ready
+            if JOB not in list_processes(self.host).of_cluster:
+                return False
+            # Cluster API writes a Machine's conditions before its nodeRef.
+            status = self.status
+            return status.ready and bool(status.node)
 
         self.until(works, "the host has joined and runs the job")
         self.busy_until = self.close - RESERVE - DRAIN
