@@ -162,6 +162,7 @@ def right_clock(lending: Lending, outage: Outage) -> None:
         lending.expect_host_to_act_alone()
         lending.await_deadline()
     lending.expect_receipt("deadline")
+    outage.await_fresh_caches(lending)
     lending.next_night()
 
 

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import time
 from collections.abc import Iterator
 from contextlib import contextmanager
 from enum import StrEnum
@@ -11,6 +12,9 @@ from controlplane import ControlPlane
 from harness import ManagerProcess
 
 from .lending import Lending
+
+_STALE_CACHES = 120
+"""After an outage, client-go backs off for up to a minute before it watches, and once more before it lists."""
 
 
 class Down(StrEnum):
@@ -25,6 +29,7 @@ class Outage:
 
     def __init__(self, down: Down, hosts: int, plane: ControlPlane, manager: ManagerProcess) -> None:
         self._down = down
+        self._ended_at = 0.0
         self._joined = Barrier(hosts)
         self._begin = Barrier(hosts, manager.kill if down is Down.MANAGER else plane.kill_apiserver)
         self._end = Barrier(hosts, manager.start if down is Down.MANAGER else plane.restart_apiserver)
@@ -38,7 +43,13 @@ class Outage:
         lending.api_is_up = self._down is not Down.API_SERVER
         yield
         self._end.wait()
+        self._ended_at = time.monotonic()
         lending.api_is_up = True
+
+    def await_fresh_caches(self, lending: Lending) -> None:
+        """Wait until the bootstrap provider can tell the next Machine from the last (see the manual's known limits)."""
+        if self._down is Down.API_SERVER:
+            lending.watch_for(self._ended_at + _STALE_CACHES - time.monotonic())
 
     def abort(self) -> None:
         """Fail the cases that would wait for one that has failed."""
