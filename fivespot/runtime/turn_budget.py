@@ -3,10 +3,11 @@
 from __future__ import annotations
 
 import asyncio
+import sys
 from collections.abc import Callable
 from typing import Final
 
-__all__ = ["TURN_SECONDS", "TurnBudget"]
+__all__ = ["TURN_SECONDS", "Pacer", "TurnBudget"]
 
 TURN_SECONDS: Final = 0.02
 """The default time after which a turn is over, whatever was spent: small work can be expensive too."""
@@ -69,3 +70,19 @@ class TurnBudget:
 
     def _refill(self) -> None:
         self._spent, self._resting = 0, False
+
+
+class Pacer:
+    """Holds work back while a turn stalls the loop, and lets it go on in the order of arrival.
+
+    All runs of a manager share one. Otherwise slow runs would add up in one turn, until the Lease or a probe fails.
+    """
+
+    def __init__(self, monotonic: Callable[[], float]) -> None:
+        self._budget = TurnBudget(monotonic, sys.maxsize, _STALL_SECONDS)
+        self._order = asyncio.Lock()
+
+    async def wait(self) -> None:
+        """Return when the caller may work; at once unless the loop has stalled."""
+        async with self._order:
+            await self._budget.spend(1)

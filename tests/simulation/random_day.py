@@ -419,6 +419,6 @@ def _shift(hour: int) -> dict[str, Any]:
 
 
 def election(identity: str) -> ElectionSettings:
-    # Slower than the default: renewals and heartbeats would otherwise be most of the work of a day.
-    timings = ElectionTimings(lease_duration=60.0, renew_deadline=40.0, retry_period=15.0, pause_threshold=7.5)
+    # Slower than the default: renewals would otherwise be most of the work of a day.
+    timings = ElectionTimings(lease_duration=60.0, renew_deadline=40.0, retry_period=15.0)
     return ElectionSettings("default", names.LEADER_LEASE, identity, names.ANNOTATION_RECONCILERS, timings=timings)

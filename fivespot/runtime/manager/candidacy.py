@@ -219,8 +219,8 @@ class Candidacy:
 
     # Renewing ----------------------------------------------------------------------------------------------------
 
-    async def try_renewal(self) -> bool:
-        """Renew the lease once; whether that succeeded."""
+    async def try_renewal(self) -> None:
+        """Renew the lease once; a failure is only logged."""
         try:
             async with asyncio.timeout(self._timings.request_timeout):
                 try:
@@ -229,12 +229,10 @@ class Candidacy:
                     # Changed or deleted by another client, or by an attempt of ours whose answer was lost.
                     await self._read()
                     if self.candidate.lease is not None and not self.candidate.ours:
-                        return False
+                        return
                     await self._claim()
         except _EXPECTED as error:
             self._log_failure("the lease could not be renewed", error)
-            return False
-        return True
 
     # Releasing ---------------------------------------------------------------------------------------------------
 

@@ -16,10 +16,13 @@ from typing import Any
 
 import msgspec
 
+from fivespot._deprecated import deprecated
 from fivespot.runtime.objects import Object, rfc3339_micro
 
 _INT32_END = 2**31
 _RELEASED_SECONDS = 1
+_PAUSE_THRESHOLD_UNSET = 1.0
+"""Compared by identity, so that a program that passes the same number is warned too."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -30,8 +33,7 @@ class ElectionTimings:
     :param renew_deadline: how long a leader continues without a successful renewal, counted from before its send.
     :param retry_period: between the sends of two attempts, of a candidate and of a leader.
     :param jitter: a candidate waits up to this fraction longer, so that candidates do not act in step.
-    :param pause_threshold: a leader whose event loop stood still for longer renews the Lease before it writes again.
-        It has to exceed any turn of a healthy loop. client-go has no such setting.
+    :param pause_threshold: deprecated, and without effect. A leader writes for as long as it holds the Lease.
     :raises ValueError: the values cannot keep two leaders apart.
     """
 
@@ -39,7 +41,7 @@ class ElectionTimings:
     renew_deadline: float = 10.0
     retry_period: float = 2.0
     jitter: float = 0.2
-    pause_threshold: float = 1.0
+    pause_threshold: float = _PAUSE_THRESHOLD_UNSET
 
     def __post_init__(self) -> None:
         if not 0 < self.retry_period < self.renew_deadline < self.lease_duration < math.inf:
@@ -47,8 +49,8 @@ class ElectionTimings:
                 "leader election needs lease duration > renew deadline > retry period > 0, "
                 f"got {self.lease_duration:g}, {self.renew_deadline:g}, {self.retry_period:g} seconds"
             )
-        if not 0 < self.pause_threshold < math.inf:
-            raise ValueError(f"leader election needs a pause threshold > 0, got {self.pause_threshold:g} seconds")
+        if self.pause_threshold is not _PAUSE_THRESHOLD_UNSET:
+            deprecated("ElectionTimings(pause_threshold=), which has no effect,", "renew_deadline alone", depth=2)
 
     @property
     def request_timeout(self) -> float:

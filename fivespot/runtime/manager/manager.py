@@ -15,6 +15,7 @@ from fivespot._deprecated import reordered
 from fivespot.runtime.cache.informer import with_unwatched
 from fivespot.runtime.cancellation import CALLBACK_ERRORS
 from fivespot.runtime.telemetry.logs import LogLimiter, traceback_text
+from fivespot.runtime.turn_budget import Pacer
 
 from . import debug
 from .access_review import AccessReview
@@ -130,6 +131,7 @@ class Manager:
         self._stopped = False
         self._election: Election | None = None
         self._gate = gate
+        self._pacer = Pacer(context.clock.monotonic) if gate is None else gate.pacer
         self._clusters: RemoteClusters | None = None
         self._log_limiter = LogLimiter(_LOG_INTERVAL)
         self._lease_observers: list[Callable[[Object], None]] = []
@@ -310,6 +312,7 @@ class Manager:
             raise ValueError(f"{name} exists already; give every controller a name of its own")
         self.health.add_readiness(name, partial(self._not_ready_reason, controller))
         self.controllers.append(controller)
+        controller._pacer = self._pacer
         if self.settings.strict:
             controller.strict = True
         if unwatched:

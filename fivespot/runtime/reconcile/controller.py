@@ -17,10 +17,11 @@ from fivespot.runtime.clock import Clock, Random
 from fivespot.runtime.errors import FivespotError
 from fivespot.runtime.objects import Change, ChangeType, GroupKind, Key, KindState, Object, Resource
 from fivespot.runtime.telemetry import NULL_TRACER, EventRecorder, ObjectRef, Tracer
+from fivespot.runtime.turn_budget import Pacer
 from fivespot.runtime.workqueue import Backoff, QueueMetrics, WorkQueue
 
 from .echoes import Echoes
-from .priority import INITIAL_PRIORITY, safe_priority
+from .priority import InitialKeys, safe_priority
 from .reconciler import AnyReconciler, as_reconciler
 from .records import Records
 from .runner import ControllerMetrics, ReconcileRunner
@@ -114,6 +115,7 @@ class Controller:
         self.order = order
         self.queue = WorkQueue(name, clock=clock, rng=rng, backoff=backoff, metrics=queue_metrics)
         self._priority_of = safe_priority(name, priority)
+        self._initial = InitialKeys(self.queue)
         self._runner = ReconcileRunner(
             name,
             as_reconciler(reconciler),
@@ -138,6 +140,7 @@ class Controller:
         self._running = False
         self._at_start: list[Callable[[], None]] = []
         self._workers: Workers | None = None
+        self._pacer = Pacer(clock.monotonic)
         self._echoes = Echoes(name)
         self._brake: LoopBrake | None = None
         self._records = records
@@ -261,7 +264,6 @@ class Controller:
                 self._deleted[change.key].append(change.head.uid)
             else:
                 self._records.drop(change.key, change.head.uid)
-        priority = INITIAL_PRIORITY if change.initial else 0
         brake = self._brake
         try:
             if predicate is None or predicate(change):
@@ -269,7 +271,7 @@ class Controller:
                     if brake is not None and key in brake.suspects:
                         self._wake_suspect(brake, key, kind, change, predicate)
                     elif not self._echoes.defer(key, kind, change, predicate):
-                        self.queue.add(key, priority=self._priority_of(key) or priority)
+                        self._wake(key, change)
         except Exception as error:
             self._found_bug(error)
             raise
@@ -358,12 +360,15 @@ class Controller:
             if self._brake is not None:
                 self._brake.clear()
             self._deleted.clear()
+            self._initial.clear()
             self._sources.detach()
             self.queue.shut_down()
         if self._bug is not None:
             raise self._bug
 
     async def _run_key(self, key: Key, writes: RunWrites) -> None:
+        self._initial.begin_run(key)
+        await self._pacer.wait()
         if self._per_object is not None:
             await self._per_object.end_for_deletion(key, self._own_informer, self._run_limit)
         writes.clear()
@@ -397,6 +402,13 @@ class Controller:
                 events.event(ObjectRef.of(informer.resource, obj), type="Warning", reason="HotLoop", message=message)
 
         self._brake = LoopBrake(self.name, recent, self._clock, warn)
+
+    def _wake(self, key: Key, change: Change) -> None:
+        priority = self._priority_of(key)
+        if change.initial and not priority:
+            self._initial.add(key)
+        else:
+            self.queue.add(key, priority=priority)
 
     def _wake_suspect(
         self, brake: LoopBrake, key: Key, kind: GroupKind, change: Change, predicate: Predicate | None

@@ -844,7 +844,7 @@ async def test_a_leader_that_was_suspended_during_a_renewal_stops_at_once_and_st
     async with stopping(stage.start(stage.process("a", fault=first_renewal_hangs), "a")):
         await renewing.wait()
         suspended = 3600
-        await asyncio.sleep(ElectionTimings().pause_threshold / 4 * 1.5)
+        await asyncio.sleep(0.375)
         assert stage.at("a", "ends")
         await asyncio.sleep(30)
         assert stage.working == ["a"]

@@ -107,38 +107,20 @@ async def test_the_hold_ends_at_its_instant_also_while_the_machine_is_suspended(
             clock.suspended += 0.9
         else:
             clock.time += 0.9
-        assert term.beat()
+        assert term.held
         term.check()
     clock.time += 0.2
     with pytest.raises(NotLeaderError, match="was not renewed in time"):
         term.check()
-    assert not term.beat()
+    assert not term.held
 
 
-async def test_after_a_gap_nothing_is_written_until_a_renewal_sent_after_it() -> None:
+async def test_a_write_after_a_pause_is_sent_while_the_lease_is_held() -> None:
     clock = HandClock()
-    asked: list[float] = []
-    term = Term(clock, held_until=110, on_gap=lambda: asked.append(clock.boottime()))
-    sent_before = clock.boottime()
-    clock.time += 1.5
-    with pytest.raises(NotLeaderError, match="the process was paused"):
-        term.check()
-    assert asked == [101.5]
-    clock.time += 0.1
-    term.renewed(sent_before + 10, sent_before)
-    with pytest.raises(NotLeaderError, match="the process was paused"):
-        term.check()
-    term.renewed(111.6, clock.boottime())
-    term.check()
-
-
-async def test_a_heartbeat_that_is_a_little_late_is_no_gap() -> None:
-    clock = HandClock()
-    term = Term(clock, held_until=200, on_gap=lambda: pytest.fail("no gap"))
-    for late in (0.25, 0.9, 1.0):
-        clock.time += late
-        term.beat()
-        term.check()
+    gate, inner = gated(clock, Term(clock, held_until=110))
+    clock.time += 9.5
+    await gate.request(write())
+    assert len(inner.sent) == 1
 
 
 async def test_a_renewal_does_not_reopen_a_term_that_has_ended() -> None:
@@ -148,7 +130,7 @@ async def test_a_renewal_does_not_reopen_a_term_that_has_ended() -> None:
     term.add_end_callback(lambda: ends.append("first"))
     term.end()
     term.end()
-    term.renewed(200, clock.boottime())
+    term.renewed(200)
     with pytest.raises(NotLeaderError):
         term.check()
     term.add_end_callback(lambda: ends.append("late"))
@@ -163,7 +145,6 @@ class World:
     """The server: a Lease, and the writes that arrive."""
 
     leases: LeaseServer = field(default_factory=LeaseServer)
-    renewals: list[tuple[str, float]] = field(default_factory=list)
     writes: list[tuple[str, float]] = field(default_factory=list)
     late: list[str] = field(default_factory=list)
 
@@ -178,7 +159,6 @@ class World:
             if request.method == "PUT" and body["metadata"].get("resourceVersion") != str(lease.version):
                 return failed(409, "Conflict")
             lease.store(body)
-            self.renewals.append((process, sent_at))
             return found(lease.body)
         if request.method != "GET":
             self.writes.append((process, sent_at))
@@ -311,12 +291,8 @@ def test_a_leader_that_was_paused_before_any_step_writes_nothing_without_its_lea
         resumed = loop.resumed_at
         assert resumed is not None
         wrote = [at for process, at in world.writes if process == "a" and at >= resumed]
-        if length > 1.3:
-            # A pause is noticed by what runs after it; a little less than a second may be taken for a busy loop.
-            renewed = [at for process, at in world.renewals if process == "a" and at >= resumed]
-            assert not wrote or (renewed and renewed[0] < wrote[0]), (step, "it looked at the Lease first")
         if length < 9:
-            assert wrote, (step, "it goes on once the Lease is renewed")
+            assert wrote, (step, "it goes on while it holds the Lease")
         assert {process for process, _ in world.writes} <= {"a", "b"}
 
 

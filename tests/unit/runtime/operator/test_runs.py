@@ -300,3 +300,24 @@ async def test_a_call_in_a_thread_takes_no_virtual_time(cluster) -> None:
 
     async with cluster.manager(controller_for(NOTES, Note, reconcile, timeout=0.01), strict=True):
         assert ready(await status_in(cluster, 1))[0] == "True"
+
+
+@pytest.mark.parametrize(("workers", "fails"), [(1, False), (3, False), (2, True)])
+async def test_busy_workers_reach_every_object_from_before_the_start(cluster, workers, fails) -> None:
+    runs = []
+
+    async def reconcile(note, context):
+        runs.append(context.key.name)
+        context.requeue_after = 4
+        await asyncio.sleep(2)
+        if fails:
+            raise TimeoutError
+
+    for number in range(39):
+        await cluster.client.apply(NOTES, A._replace(name=f"old-{number}"), {"spec": {}})
+    async with cluster.manager(controller_for(NOTES, Note, reconcile, workers=workers)):
+        await asyncio.sleep(1)
+        await cluster.client.apply(NOTES, A._replace(name="new"), {"spec": {}})
+        await asyncio.sleep(250 / workers)
+    assert len(set(runs)) == 41
+    assert runs.index("new") == workers
