@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Callable, Coroutine
+from contextlib import suppress
 from dataclasses import dataclass
 from functools import partial
 from typing import TYPE_CHECKING, Any
@@ -42,6 +43,10 @@ _LOG_INTERVAL = 60.0
 
 _FIRST_PASS_POLL = 0.1
 """Seconds between two checks of the first pass of other controllers."""
+
+_FINISH = 5.0
+"""Seconds for which an orderly stop lets runs go on; at most a sixth of the grace period."""
+_FINISH_POLL = 0.02
 
 _FLUSH = 2.0
 """Seconds for which a stop waits for pending events to be written."""
@@ -88,7 +93,7 @@ class Manager:
 
     Order of start: endpoints, caches, events and runnables, then controllers and leader-only runnables, which run
     while the process holds the lease where there is an election. Stopping uses the reverse order, within the grace
-    period.
+    period. Runs that are under way get five seconds of it to finish.
 
     Guaranteed: factories are called once the cache is running; nothing that is leader-only runs without the lease, and
     its writes through the context's client are sent only while the lease is held; controllers of a higher order start
@@ -143,7 +148,7 @@ class Manager:
                 rng=context.rng,
                 gate=gate,
                 # Shorter than the manager's own, so that the error names what did not stop.
-                grace=self.settings.grace * 0.8,
+                grace=self.settings.grace * 0.75,
                 on_lease=self._lease_observed,
                 on_change=self._set_leading,
                 on_silence=self._reconnect_watches,
@@ -288,6 +293,7 @@ class Manager:
             lifetime.spawn("readiness", partial(self._lookout.run, collector))
             await lifetime.watch(stop)
             _log.info("stopping", grace_seconds=self.settings.grace)
+            lifetime.before_close = self._finish_runs
         finally:
             self._running, self._stopped = False, True
             self.health.stopping = True
@@ -386,6 +392,16 @@ class Manager:
         # A dead connection of a watch would be noticed at its idle limit only, and this process may lead again before.
         _log.warning("no answer from the API server, reopening all watches")
         self.context.cache.reconnect()
+
+    async def _finish_runs(self) -> None:
+        """Begin no further run, and wait a little for the others. A run that is cut off repeats its effects later."""
+        queues = [controller.queue for controller in self.controllers]
+        for queue in queues:
+            queue.per_turn = 0
+        with suppress(TimeoutError):
+            async with asyncio.timeout(min(_FINISH, self.settings.grace / 6)):
+                while any(queue.unfinished() for queue in queues):  # noqa: ASYNC110 - no event tells
+                    await asyncio.sleep(_FINISH_POLL)
 
     async def _flush_events(self, limit: float) -> None:
         await self.context.events.flush(min(limit, _FLUSH))

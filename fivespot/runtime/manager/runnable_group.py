@@ -51,11 +51,13 @@ class RunnableGroup:
             await lifetime.close()
 
     :param grace: seconds that :meth:`close` may take in total.
+    :ivar before_close: awaited by :meth:`close` while all members still run. Its time counts against ``grace``.
     """
 
     def __init__(self, *, clock: Clock, grace: float) -> None:
         self._clock = clock
         self._grace = grace
+        self.before_close: Callable[[], Awaitable[None]] | None = None
         self._stages: list[list[_Member]] = [[]]
         self._closing: asyncio.Task[None] | None = None
         self._raised: BaseException | None = None
@@ -184,6 +186,8 @@ class RunnableGroup:
 
     async def _close(self) -> None:
         deadline = self._clock.monotonic() + self._grace
+        if self.before_close is not None:
+            await self.before_close()
         reserve = min(_RESERVE, self._grace / 10)
         stuck: list[str] = []
         failures: list[BaseException] = []

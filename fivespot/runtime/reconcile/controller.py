@@ -369,6 +369,8 @@ class Controller:
     async def _run_key(self, key: Key, writes: RunWrites) -> None:
         self._initial.begin_run(key)
         await self._pacer.wait()
+        if not self.queue.per_turn:
+            return  # the manager has begun to stop meanwhile
         if self._per_object is not None:
             await self._per_object.end_for_deletion(key, self._own_informer, self._run_limit)
         writes.clear()

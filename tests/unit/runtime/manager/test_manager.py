@@ -56,7 +56,7 @@ class FakeController:
         self.ready = True
         self.not_ready_reason = ""
         self.staleness = ""
-        self.queue = SimpleNamespace(snapshot=list)
+        self.queue = SimpleNamespace(unfinished=list, snapshot=list)
         self._lines = lines
         self.failure: Exception | None = None
         self.deaf = False
