@@ -88,7 +88,7 @@ class Provider(Generic[Spec]):
     ``decide(spec, at)`` gets what ``prepare`` made of the spec (by default the spec itself) and an aware UTC instant.
     It is pure: no clock, no I/O. With a third parameter it also gets a :class:`~fivespot.providers.sdk.Context`.
     As an ``async def`` it may ask the outside world: it is then called every ``poll`` seconds, cancelled after
-    ``timeout``, and retried with a back-off when it fails. A decision that computes for long can be a generator that
+    ``timeout``, and retried at least as often when it fails. A decision that computes for long can be a generator that
     yields every few milliseconds and returns the verdict; other tasks run at each ``yield``.
 
     :param kind: the kind, such as ``OfficeHours``.

@@ -31,7 +31,9 @@ class RequeueDelays:
         self._clock = clock
         self._rng = rng
         self._poll = poll
-        self._backoff = Backoff(base=1.0, cap=max(_SLOWEST_RETRY, poll or 0.0))
+        # The end of an outage is noticed as soon as any other change of the source.
+        slowest = poll or _SLOWEST_RETRY
+        self._backoff = Backoff(base=min(1.0, slowest), cap=slowest)
 
     def after_verdict(
         self, state: ObjectState, verdict: Verdict, outcome: OverrideOutcome, base: Verdict | DecisionFailure

@@ -89,3 +89,10 @@ def test_retries_slow_down_and_further_for_a_provider_that_polls_rarely() -> Non
         for count, poll in ((1, None), (30, None), (30, 3600))
     )
     assert first < late < rare <= 3600
+
+
+@pytest.mark.parametrize("poll", [0.25, 12, 90])
+@pytest.mark.parametrize("failures", [1, 8, 500])
+def test_a_failing_source_is_asked_at_least_as_often_as_a_sound_one(poll: float, failures: int) -> None:
+    delays = RequeueDelays(CLOCK, NO_JITTER, poll)
+    assert 0 < delays.after_failure(state(failures=failures), failure(None), PLAIN, START) <= poll
