@@ -32,6 +32,7 @@ from fivespot.runtime import (
     configure_logging,
     connect,
 )
+from fivespot.runtime.blocking_calls import install_executor
 from fivespot.runtime.client import WATCH_LIMITS, Limits
 from fivespot.runtime.clock import ThreadOffload, system_random
 from fivespot.runtime.errors import StopError
@@ -67,6 +68,7 @@ def run_process(options: ManagerOptions) -> None:
 
 
 async def _main(options: ManagerOptions) -> None:
+    install_executor()
     stop = asyncio.Event()
     stop_on_signals(stop)
     clock, rng = SystemClock(), system_random()

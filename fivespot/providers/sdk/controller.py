@@ -91,6 +91,7 @@ class _ProviderController(Controller):
             metrics=context.metrics.controller(name),
             queue_metrics=context.metrics.queue(name),
         )
+        self._runner.waits_for_hung_calls = False
         self._load = load
         self._manager_context = context
         self._wall = context.clock
@@ -123,7 +124,7 @@ class _ProviderController(Controller):
                     context.cache, provider.reads, self.enqueue, self._poller, context.settings.namespaces
                 )
             self._loaded = ProviderReconciler(
-                provider, self._cached, self._states, context, self._dependencies, self._turns.take
+                provider, self._cached, self._states, context, self._dependencies, self._turns.take, self.enqueue
             )
         return self._loaded
 

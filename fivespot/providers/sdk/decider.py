@@ -13,9 +13,10 @@ import structlog
 from pydantic import BaseModel
 
 from fivespot.api import validate
-from fivespot.runtime import Condition
+from fivespot.runtime import Condition, Key
 from fivespot.runtime._explain import redact_condition
 from fivespot.runtime._redaction import redact
+from fivespot.runtime.blocking_calls import HungCallError, require_no_hung_call
 from fivespot.runtime.telemetry import EventNote
 from fivespot.runtime.telemetry.logs import error_text, traceback_text
 
@@ -26,7 +27,7 @@ from .long_turns import TurnAwaited
 from .override_spec import read_overrides
 from .overrides import Override, Rule
 from .status import DECISION_FAILED, INVALID_SPEC
-from .verdict import Doubt, NoVerdict, Verdict
+from .verdict import NOTHING_KNOWN, Doubt, NoVerdict, Verdict
 
 DECISION_TIMED_OUT: Final = "DecisionTimedOut"
 
@@ -73,9 +74,13 @@ _Steps = Generator[None, None, Verdict | DecisionFailure]
 
 
 class Decider(Generic[Spec]):
-    """Calls a provider's functions. They are foreign code: whatever they raise fails one object, and no other."""
+    """Calls a provider's functions. They are foreign code: whatever they raise fails one object, and no other.
 
-    def __init__(self, provider: Provider[Spec]) -> None:
+    :param wake: has an object decided again, whose hung call has returned.
+    """
+
+    def __init__(self, provider: Provider[Spec], wake: Callable[[Key], None] | None = None) -> None:
+        self._wake = wake
         self._provider = provider
         self._turn = asyncio.Lock()
 
@@ -112,8 +117,11 @@ class Decider(Generic[Spec]):
             return found
         limit = asyncio.timeout(self._provider.timeout)
         try:
+            require_no_hung_call(self._wake)
             async with limit:
                 verdict = _checked(await self._call(prepared, at, context), at)
+        except HungCallError as error:
+            return DecisionFailure(DECISION_TIMED_OUT, str(error), doubt=NOTHING_KNOWN)
         except _ERRORS as error:
             task = asyncio.current_task()
             if isinstance(error, asyncio.CancelledError) and task is not None and task.cancelling():
@@ -246,7 +254,7 @@ def _require(kind: type, field: str, values: Iterable[object]) -> None:
 
 
 def _timed_out(seconds: float) -> DecisionFailure:
-    return DecisionFailure(DECISION_TIMED_OUT, f"the decision took longer than {seconds:g} s")
+    return DecisionFailure(DECISION_TIMED_OUT, f"the decision took longer than {seconds:g} s", doubt=NOTHING_KNOWN)
 
 
 def failure_of(what: str, error: BaseException) -> DecisionFailure:

@@ -19,9 +19,7 @@ from fivespot.runtime.objects import rfc3339
 from .decider import DecisionFailure
 from .overrides import OverrideRecord
 from .status import stored_active, stored_instant, stored_since
-from .verdict import NEVER, Doubt, Verdict
-
-NOTHING_KNOWN: Final = Doubt(lambda at: (None, NEVER))
+from .verdict import NEVER, NOTHING_KNOWN, Doubt, Verdict
 
 _STEPS: Final = 64
 _SECOND: Final = timedelta(seconds=1)

@@ -30,7 +30,6 @@ from .decider import Decider, DecisionFailure, PreparedSpec, failure_of
 from .definition import Provider
 from .dependencies import Dependencies
 from .due_batch import DueBatch
-from .kept_close import NOTHING_KNOWN
 from .object_state import Decision, ObjectState
 from .override_spec import read_records
 from .overrides import OverrideOutcome, apply_overrides
@@ -43,7 +42,7 @@ from .status import (
     stored_overridden,
     stored_since,
 )
-from .verdict import Verdict
+from .verdict import NOTHING_KNOWN, Verdict
 
 _TURN_BYTES: Final = 65_536
 """Bytes of objects that are evaluated in one turn of the loop: some tens of ordinary schedules, or one of the largest
@@ -68,6 +67,7 @@ class ProviderReconciler(Generic[Spec]):
     """The reconciler of one kind of schedule.
 
     :param take_turn: whether the run of a key may go on with a long decision.
+    :param wake: enqueues a key.
     """
 
     def __init__(
@@ -78,6 +78,7 @@ class ProviderReconciler(Generic[Spec]):
         context: ManagerContext,
         dependencies: Dependencies | None,
         take_turn: Callable[[Key], bool] = lambda key: True,
+        wake: Callable[[Key], None] | None = None,
     ) -> None:
         self.lifespan = provider.lifespan
         self.lifespan_error: Callable[[], BaseException | None] | None = None
@@ -88,7 +89,7 @@ class ProviderReconciler(Generic[Spec]):
         self._clock = context.clock
         self._delays = RequeueDelays(context.clock, context.rng, provider.poll)
         self._dependencies = dependencies
-        self._decider = Decider(provider)
+        self._decider = Decider(provider, wake)
         self._reporter = ScheduleReporter(provider, get, context)
         self._states = states
         # Decisions that wait for answers or read other objects cannot be made in a batch.
@@ -192,6 +193,9 @@ class ProviderReconciler(Generic[Spec]):
             # A small object may refer to many large ones.
             await self._budget.give_way()
         if isinstance(found, DecisionFailure):
+            if self._provider.asynchronous:
+                # An override may have begun or ended while the decision waited in vain.
+                now = self._clock.now()
             fresh = state.failed((found.reason, found.ready), self._clock.monotonic())
             if fresh:
                 # A failure with patience is routine unless it lasts, and then it is reported in the status.

@@ -28,7 +28,7 @@ from .calendar_end import with_calendar_end
 from .decider import DecisionFailure, PreparedSpec
 from .definition import Provider
 from .events import ScheduleEvents, with_setter, with_switch
-from .kept_close import NOTHING_KNOWN, kept_close, with_kept_close
+from .kept_close import kept_close, with_kept_close
 from .object_state import ObjectState
 from .overrides import OverrideOutcome
 from .status import (
@@ -43,7 +43,7 @@ from .status import (
     summary,
     with_conditions,
 )
-from .verdict import Verdict
+from .verdict import NOTHING_KNOWN, Verdict
 
 _MESSAGE_INTERVAL: Final = 300.0
 """Seconds between writes that change nothing but a message, such as one with a measured value."""

@@ -28,6 +28,9 @@ class Doubt(NamedTuple):
     lasting: bool = False
 
 
+NOTHING_KNOWN: Final = Doubt(lambda at: (None, NEVER))
+
+
 @dataclass(frozen=True, slots=True)
 class Verdict:
     """Whether machines should exist at an instant, and until when that holds.

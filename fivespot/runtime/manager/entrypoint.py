@@ -16,6 +16,7 @@ from typing import Any, Literal, TypeAlias, TypeVar
 import structlog
 
 from fivespot._deprecated import renamed
+from fivespot.runtime.blocking_calls import install_executor, install_executor_unless_chosen
 from fivespot.runtime.cache import Cache, ReflectorSettings
 from fivespot.runtime.cache.cache import namespace_names
 from fivespot.runtime.cancellation import run_unless
@@ -161,6 +162,7 @@ async def open_manager(
     :raises ConfigError: in one line, which file or credential cannot be used and why.
     """
     controllers = ControllerSettings(namespaces=namespace_names(namespaces), instance=socket.gethostname())
+    await install_executor_unless_chosen()
     clock, rng = SystemClock(), system_random()
     connection = await connect(kubeconfig=kubeconfig, context=context, user_agent=name, clock=clock, rng=rng)
     try:
@@ -212,6 +214,7 @@ def run(
         raise SystemExit(_EXIT_CONFIG) from None
 
     async def main() -> None:
+        install_executor()
         stop = asyncio.Event()
         stop_on_signals(stop)
         opening = open_manager(

@@ -114,6 +114,7 @@ def controller_for(
 
         controller = context.controller(name, run, workers=workers, timeout=timeout + _STEPS, records=shared.records)
         shared.controller = controller
+        controller._runner.waits_for_hung_calls = False
         if lifespan is not None:
             controller._run_within(with_client(lifespan, context.client), partial(setattr, shared, "state"))
         _add_sources(controller, shared, reads)

@@ -12,6 +12,7 @@ from typing import TYPE_CHECKING, Any, Final, Generic, TypeVar
 import structlog
 
 from fivespot.runtime._explain import explain
+from fivespot.runtime.blocking_calls import require_no_hung_call
 from fivespot.runtime.client.reader import read_by_name
 from fivespot.runtime.client.run_writes import run_writes
 from fivespot.runtime.errors import (
@@ -181,6 +182,7 @@ class _Run(Generic[T]):
             await self._on_current(release, ATTEMPTS)
 
     async def _call(self, name: str, function: Callable[[T, ReconcileContext], Any], typed: T) -> Any:
+        require_no_hung_call(self._shared.controller.enqueue)
         limit = asyncio.timeout(self._declared.timeout)
         overdue = f"{name} did not finish within {self._declared.timeout:g} s"
         try:

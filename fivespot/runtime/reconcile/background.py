@@ -16,6 +16,7 @@ import structlog
 
 from fivespot.runtime._redaction import SecretsRead, secrets_read
 from fivespot.runtime.backoff import Backoff
+from fivespot.runtime.blocking_calls import Caller, current_caller, require_no_hung_call
 from fivespot.runtime.cache import Informer
 from fivespot.runtime.clock import Clock, Random
 from fivespot.runtime.errors import FivespotError, ProtocolError, TerminalError
@@ -105,6 +106,7 @@ class Background:
                 async with turns:
                     if (obj := informer.get(key)) is None:
                         return
+                    require_no_hung_call()
                     started.deaf_until = math.inf
                     try:
                         async with asyncio.timeout(limit):
@@ -142,6 +144,7 @@ class Background:
 
         async def serve(key: Key) -> None:
             mine = started[key]
+            current_caller.set(Caller(call, key))
             structlog.contextvars.bind_contextvars(namespace=key.namespace, name=key.name)
             await self._keep(what, partial(call, key, mine), lambda: self.stopped() or mine.stopping, may_end=True)
 

@@ -10,6 +10,7 @@ from typing import Protocol
 import structlog
 
 from fivespot.runtime._redaction import SecretsRead, secrets_read
+from fivespot.runtime.blocking_calls import Caller, current_caller, require_no_hung_call
 from fivespot.runtime.clock import Clock, Random
 from fivespot.runtime.errors import (
     ApiError,
@@ -54,7 +55,12 @@ class ControllerMetrics(Protocol):
 
 
 class ReconcileRunner:
-    """Calls the reconciler for the workers of a controller, whose parameters it shares."""
+    """Calls the reconciler for the workers of a controller, whose parameters it shares.
+
+    :ivar waits_for_hung_calls: False for a reconciler that guards its user's function itself, and reports the wait.
+    """
+
+    waits_for_hung_calls = True
 
     def __init__(
         self,
@@ -88,6 +94,7 @@ class ReconcileRunner:
         run_id = new_reconcile_id(self._rng)
         reconcile_id.set(run_id)
         secrets_read.set(SecretsRead())
+        current_caller.set(Caller(self, key))
         structlog.contextvars.bind_contextvars(namespace=key.namespace, name=key.name, reconcile_id=run_id)
         if self._measure is not None:
             # The metrics of a manager that serves endpoints time a run themselves.
@@ -109,6 +116,8 @@ class ReconcileRunner:
         """Run the reconciler once and requeue the key as needed; return the result for the metrics."""
         limit = asyncio.timeout(self._timeout)
         try:
+            if self.waits_for_hung_calls:
+                require_no_hung_call(self._queue.add)
             async with limit:
                 with self._tracer.span(
                     "reconcile", controller=self._name, namespace=key.namespace, name=key.name, reconcile_id=run_id

@@ -25,6 +25,7 @@ from fivespot.runtime import (
     NotFoundError,
     Random,
 )
+from fivespot.runtime.blocking_calls import install_executor
 from fivespot.runtime.cache import ReflectorSettings
 from fivespot.runtime.cache.crds import read_definition
 from fivespot.runtime.client import WATCH_LIMITS
@@ -137,6 +138,7 @@ class EmbeddedCluster:
         """The test's own client; faults do not apply to it."""
 
     async def __aenter__(self) -> Self:
+        install_executor()
         await self.server.__aenter__()
         transport = ServerTransport(self.server.handle)
         self.client = Client(transport, field_manager="test", clock=self.clock, rng=self.rng)

@@ -1,0 +1,167 @@
+"""A blocking call that hangs costs one object its runs, and nothing else."""
+
+from __future__ import annotations
+
+import asyncio
+import threading
+from collections import Counter
+from concurrent.futures import ThreadPoolExecutor
+from datetime import timedelta
+from functools import partial
+
+import pytest
+
+from fivespot.operator import Key, controller_for, merge_patch
+from fivespot.providers.sdk import ApiModel, Provider, Verdict, build_controller
+from fivespot.runtime.blocking_calls import THREADS_PER_CALLER, install_executor, install_executor_unless_chosen
+from fivespot.runtime.objects import rfc3339
+from fivespot.testing.virtual_time import VirtualTimeLoop, run_virtual
+from support.busy_machine import HANG_SECONDS
+from support.notes import NOTES, A, Note, ready, status_in, with_note
+
+
+class Source:
+    """A blocking SDK. Virtual time passes during the calls that hang, and stands still for all others."""
+
+    def __init__(self):
+        self.hangs_for = set()
+        self.calls = Counter()
+        self._released = threading.Event()
+
+    async def ask(self, name):
+        self.calls[name] += 1
+        if name not in self.hangs_for:
+            return await asyncio.to_thread(len, name)
+        started = threading.Event()
+        call = super(VirtualTimeLoop, asyncio.get_running_loop()).run_in_executor(None, self._hang, started)
+        assert started.wait(HANG_SECONDS)
+        return await call
+
+    def _hang(self, started):
+        started.set()
+        self._released.wait()
+
+    async def recover(self, name, *, step=0):
+        """Let the calls return, and wait for the next call about ``name``; by default without any time passing."""
+        before = self.calls[name]
+        self.hangs_for.clear()
+        self._released.set()
+        while self.calls[name] == before:
+            await asyncio.to_thread(int)
+            await asyncio.sleep(step)
+
+
+class Empty(ApiModel):
+    """Nothing to set."""
+
+
+@pytest.mark.contract("C20")
+async def test_hung_schedules_keep_their_close_and_overrides_and_delay_no_other(fivespot_cluster) -> None:
+    cluster, source = fivespot_cluster, Source()
+    close = cluster.clock.now() + timedelta(hours=5)
+
+    async def decide(spec, at, context):
+        await source.ask(context.name)
+        return Verdict(True, until=close)
+
+    async def status(name):
+        return (await cluster.client.get(provider.resource, Key("default", name))).decode()["status"]
+
+    provider = Provider("Ledger", spec=Empty, decide=decide, poll=20, timeout=45)
+    hung = {"a", *(f"hung-{number}" for number in range(2 * THREADS_PER_CALLER))}
+    await cluster.install(provider.definition())
+    for name in (*hung, "sound"):
+        await cluster.client.apply(provider.resource, Key("default", name), {"spec": {}})
+    async with cluster.manager(partial(build_controller, provider), strict=True):
+        await asyncio.sleep(5)
+        source.hangs_for |= hung
+        await asyncio.sleep(220)
+        assert source.calls["sound"] > 10
+        assert ready(await status("sound"))[0] == "True"
+        assert ready(await status("a"))[:2] == ("False", "DecisionTimedOut")
+        assert "thread" in ready(await status("a"))[2]
+        assert (await status("a"))["nextTransitionTime"] == rfc3339(close)
+
+        override = {"name": "off", "active": False, "until": rfc3339(close)}
+        await cluster.client.patch(provider.resource, A, merge_patch({"spec": {"overrides": [override]}}))
+        await asyncio.sleep(0.1)
+        assert (await status("a"))["active"] is False
+        assert {source.calls[name] for name in hung} == {2}
+
+        await source.recover("hung-0")
+        await asyncio.sleep(0.1)
+        assert ready(await status("hung-0"))[0] == "True"
+
+
+@pytest.mark.parametrize("form", ["declared", "plain", "timer"])
+async def test_a_function_is_not_called_again_until_its_hung_call_returns(fivespot_cluster, form) -> None:
+    cluster, source = await with_note(fivespot_cluster), Source()
+    source.hangs_for.add("a")
+
+    async def work(*_):
+        await source.ask("a")
+
+    def build(context):
+        if form == "declared":
+            return controller_for(NOTES, Note, work, timeout=7)(context)
+        controller = context.controller("notes", work, timeout=7)
+        if form == "timer":
+            controller.timer(context.cache.informer(NOTES), work, interval=3)
+        else:
+            controller.watches(context.cache.informer(NOTES))
+        return controller
+
+    async with cluster.manager(build, strict=True):
+        await asyncio.sleep(100)
+        await cluster.client.patch(NOTES, A, merge_patch({"spec": {"text": "edited"}}))
+        status = await status_in(cluster, 500)
+        assert source.calls["a"] == 1
+        await source.recover("a", step=1 if form == "timer" else 0)
+        if form == "declared":
+            assert (status["observedGeneration"], "thread" in ready(status)[2]) == (2, True)
+            assert ready(await status_in(cluster, 0.1))[0] == "True"
+
+
+async def test_a_call_that_a_run_has_left_in_the_background_holds_up_no_run(fivespot_cluster) -> None:
+    cluster, source, tasks = await with_note(fivespot_cluster), Source(), []
+    source.hangs_for.add("backup")
+
+    async def reconcile(note, context):
+        if not tasks:
+            tasks.append(asyncio.create_task(source.ask("backup")))
+        await source.ask("progress")
+        context.requeue_after = 10
+
+    async with cluster.manager(controller_for(NOTES, Note, reconcile), strict=True):
+        await asyncio.sleep(45)
+        assert source.calls["progress"] == 5
+        await source.recover("progress", step=1)
+        await cluster.until(tasks[0].done, within=86_400)
+
+
+async def test_calls_share_a_bounded_number_of_threads_and_pass_on_errors() -> None:
+    install_executor()
+    assert len({await asyncio.to_thread(threading.current_thread) for _ in range(20)}) == 1
+    together = threading.Barrier(THREADS_PER_CALLER, timeout=HANG_SECONDS)
+
+    def meet():
+        together.wait()
+        return threading.current_thread()
+
+    threads = await asyncio.gather(*(asyncio.to_thread(meet) for _ in range(10 * THREADS_PER_CALLER)))
+    assert len(set(threads)) == THREADS_PER_CALLER
+    with pytest.raises(ZeroDivisionError):
+        await asyncio.to_thread(divmod, 1, 0)
+
+
+@pytest.mark.parametrize("chosen", [False, True])
+def test_a_default_executor_that_the_program_has_set_stays(chosen) -> None:
+    async def thread_of_a_call():
+        if chosen:
+            asyncio.get_running_loop().set_default_executor(ThreadPoolExecutor(1))
+        before = await asyncio.to_thread(threading.current_thread)
+        await install_executor_unless_chosen()
+        return before, await asyncio.to_thread(threading.current_thread)
+
+    before, after = run_virtual(thread_of_a_call())
+    assert (after is before) == chosen
