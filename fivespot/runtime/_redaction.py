@@ -13,14 +13,13 @@ from contextlib import contextmanager
 from contextvars import ContextVar
 from functools import lru_cache
 from itertools import islice
-from typing import Final
+from typing import Final, NamedTuple
 from urllib.parse import quote, quote_plus, unquote
 
 import msgspec
 
+from fivespot.runtime._url_redaction import CREDENTIAL_NAME, HIDDEN, redact_urls, secret_parts
 from fivespot.runtime.objects import Object
-
-HIDDEN: Final = "(hidden)"
 
 _SHORTEST: Final = 4
 """Values with fewer characters are not searched for, because they occur in any text."""
@@ -34,22 +33,34 @@ _MOST_SPELLINGS: Final = 100_000
 """These two bound the memory of a task that reads Secrets for months."""
 _GO_JSON_ESCAPES: Final = str.maketrans({"&": r"\u0026", "<": r"\u003c", ">": r"\u003e"})
 
-# A password may hold a slash that nobody escaped, but digits between a colon and a slash are a port.
-_USER_PART: Final = re.compile(r'://(?:[^\s"/?:\[]*:(?!\d+[/?])([^\s"]{0,2048})|[^\s"/?]+)@')
-# Some libraries quote a URL without its scheme and host, so a parameter is found by its own form.
-_PARAMETER: Final = re.compile(r'([?&][\w.%$~\[\]-]+=)([^\s"&]+)')
-_QUERY_WITHOUT_NAME: Final = re.compile(r"""(://[^\s"?]{1,2048}\?)([\w.%~+/-]++=*+)(?=[\s"'&#),:>]|$)""")
-_CREDENTIAL_NAME: Final = re.compile(r"key|token|secret|pass|pwd|auth|sig|credential|session|code|jwt", re.IGNORECASE)
 _AUTHORIZATION: Final = re.compile(r"\b(Bearer|Basic) (?![a-z]+[.,]?(?:\s|$))[\w.~+/=-]{8,}")
 # pydantic cuts the middle out of a long input, so that a search for the whole value does not find it.
 _PYDANTIC_INPUT: Final = re.compile(r"(?<=input_value=).{1,200}?(?=, input_type=)")
+
+_SETTING_KEY: Final = re.compile(
+    r"(host|server|addr|address|endpoint|ur[il]|domain|port|user|login|mail|name|namespace|database|[-_.]db|schema"
+    r"|bucket|region|zone|project|scheme|protocol|mode|type|provider|driver|engine|version|env|environment)$",
+    re.IGNORECASE,
+)
+_SETTING_VALUE: Final = re.compile(r"(?:\w+://|[\w.+-]+@)?[\w.-]{1,253}(?::\d{1,5})?/?")
+"""A name, a mail address, or a host with its scheme and port."""
+_GENERATED: Final = re.compile(r"[^\W_]{20}|[0-9a-fA-F-]{32}")
+"""Some services take a token in place of the user's name."""
+_WORD: Final = re.compile(r"[A-Za-z][a-z]{1,11}|\d{1,5}")
+
+
+class _Spelling(NamedTuple):
+    """:param ordinary: it is a plain word under a key that suggests no credential, so only failures lose it."""
+
+    text: str
+    ordinary: bool
 
 
 class SecretsRead(msgspec.Struct):
     """The Secrets that one run, task or lifespan has read. Both dictionaries are sets that keep their order."""
 
     undecoded: dict[bytes, None] = {}
-    spellings: dict[str, None] = {}
+    spellings: dict[_Spelling, None] = {}
 
     def decode(self) -> None:
         """Replace the JSON of each Secret with the ways in which a text may spell its values."""
@@ -94,43 +105,30 @@ def names_only() -> Iterator[None]:
 
 
 def redact(text: str, *, failure: bool = True) -> str:
-    """Hide the values of the Secrets that the run has read, and credentials in URLs. Call it before cutting a text.
+    """Hide the credentials of the Secrets that the run has read, and those in URLs. Call it before cutting a text.
 
-    :param failure: whether the text reports one, and so loses every value of a URL's query. Another text may have a
-        link for people, and loses only the parameters whose names suggest a credential.
+    :param failure: whether the text reports one. It may then quote anything, and loses more than another text.
     """
     for read in (secrets_read.get(), lifespan_secrets.get()):
         if read is not None and (read.undecoded or read.spellings):
             if failure or len(read.undecoded) <= _FEW_SECRETS:
                 read.decode()
-            text = _without_values(text, read)
-    if "@" in text:
-        text = _USER_PART.sub(f"://{HIDDEN}@", text)
-    if "?" in text:
-        if failure:
-            text = _QUERY_WITHOUT_NAME.sub(_hide_parameter, text)
-        text = _PARAMETER.sub(_hide_parameter if failure else _hide_credential_parameter, text)
+            text = _without_values(text, read, failure)
+    text = redact_urls(text, failure=failure)
     return _AUTHORIZATION.sub(rf"\1 {HIDDEN}", text) if failure else text
 
 
-def _without_values(text: str, read: SecretsRead) -> str:
+def _without_values(text: str, read: SecretsRead, failure: bool) -> str:
     # A copy is searched, because a thread of the run may log at the same time.
-    found = [spelling for spelling in list(read.spellings) if spelling in text]
+    found = [each.text for each in list(read.spellings) if each.text in text and (failure or not each.ordinary)]
     # The longest goes first, since one value may be a part of another.
     for spelling in sorted(found, key=len, reverse=True):
-        text = text.replace(spelling, HIDDEN)
+        if _WORD.fullmatch(spelling):
+            # "admin" is not hidden in "administrator". A letter before it may be a flag or an escape, as in "-padmin".
+            text = re.sub(f"{spelling}(?![a-z])", HIDDEN, text)
+        else:
+            text = text.replace(spelling, HIDDEN)
     return _PYDANTIC_INPUT.sub(HIDDEN, text)
-
-
-def _hide_parameter(parameter: re.Match[str]) -> str:
-    value = parameter[2].rpartition(HIDDEN)[2]
-    # The punctuation after a URL belongs to the sentence around it.
-    punctuation = value[len(value.rstrip("'),.:;>]")) :]
-    return parameter[1] + HIDDEN + punctuation
-
-
-def _hide_credential_parameter(parameter: re.Match[str]) -> str:
-    return _hide_parameter(parameter) if _CREDENTIAL_NAME.search(parameter[1]) else parameter[0]
 
 
 class _Secret(msgspec.Struct):
@@ -138,13 +136,24 @@ class _Secret(msgspec.Struct):
 
 
 @lru_cache(maxsize=_FEW_SECRETS)
-def _spellings_in(raw: bytes) -> frozenset[str]:
+def _spellings_in(raw: bytes) -> frozenset[_Spelling]:
     try:
         data = msgspec.json.decode(raw, type=_Secret).data or {}
     except (msgspec.DecodeError, ValueError, RecursionError):
         # An informer's projection may have given the object another shape.
         return frozenset()
-    return frozenset(each for value in data.values() if value for each in _spellings(value) if len(each) >= _SHORTEST)
+    return frozenset(each for key, value in data.items() if value for each in _credential_spellings(key, value))
+
+
+def _credential_spellings(key: str, value: bytes) -> Iterable[_Spelling]:
+    """Return the spellings of a value, unless both its key and its form show that it is a setting, such as a host."""
+    text = value.strip().decode(errors="replace")
+    ordinary = False
+    if not CREDENTIAL_NAME.search(key):
+        if _SETTING_KEY.search(key) and _SETTING_VALUE.fullmatch(text) and not _GENERATED.search(text):
+            return ()
+        ordinary = _WORD.fullmatch(text) is not None
+    return (_Spelling(each, ordinary) for each in _spellings(value) if len(each) >= _SHORTEST)
 
 
 def _spellings(value: bytes) -> Iterator[str]:
@@ -162,5 +171,5 @@ def _spellings(value: bytes) -> Iterator[str]:
     if len(value) <= _LONGEST_IN_URL:
         yield from (quote(value), quote(value, safe=""), quote(value, safe="/:@!$&'()*+,;="), quote_plus(value))
     yield from (line for line in map(str.strip, text.splitlines()) if len(line) >= _SHORTEST_LINE)
-    for password in _USER_PART.findall(text):
-        yield from (password, unquote(password))
+    for part in secret_parts(text):
+        yield from (part, unquote(part))

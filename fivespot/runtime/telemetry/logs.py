@@ -17,7 +17,8 @@ from typing import Any, BinaryIO, Literal
 import msgspec
 import structlog
 
-from fivespot.runtime._redaction import HIDDEN, redact
+from fivespot.runtime._redaction import redact
+from fivespot.runtime._url_redaction import HIDDEN
 from fivespot.runtime.clock import SystemClock
 from fivespot.runtime.objects import rfc3339_micro
 

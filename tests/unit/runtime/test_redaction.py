@@ -40,7 +40,7 @@ KEY = Key("default", "gate")
 GATES = Resource("example.com", "v1", "gates", "Gate")
 EVENTS = Resource("events.k8s.io", "v1", "events", "Event")
 VALUE = 'zebra+"ü"/7 x'
-FAILURE = f"turned away: {VALUE} at https://bot:zebra1@gates.example.com/open?k=zebra2"
+FAILURE = f"turned away: {VALUE} at https://bot:zebra1@gates.example.com/open/zebra3?k=zebra2"
 
 
 class Gate(CustomResource):
@@ -52,10 +52,10 @@ class Empty(ApiModel):
     """Nothing to set."""
 
 
-def after_reading(value, function, *arguments):
+def after_reading(value, function, *arguments, key="token"):
     def run():
         metadata = {"name": "s", "uid": "u", "resourceVersion": "1"}
-        body = {"metadata": metadata, "data": {"it": b64encode(value.encode()).decode()}}
+        body = {"metadata": metadata, "data": {key: b64encode(value.encode()).decode()}}
         secrets_read.set(SecretsRead())
         note_secrets([Object.parse(json.dumps(body).encode())])
         return function(*arguments)
@@ -70,6 +70,13 @@ def after_reading(value, function, *arguments):
         ("with url: /a?k=zebra (refused)", "with url: /a?k=(hidden) (refused)"),
         ("(https://example.com/a?zebra==)", "(https://example.com/a?(hidden))"),
         ("amqp://bot:ze/b@ra@example.com:5672/a", "amqp://(hidden)@example.com:5672/a"),
+        ("404, url='https://example.com/ical/zebra/basic.ics'", "404, url='https://example.com/(hidden)'"),
+        ("url=URL('https://example.com/zebra?a=1')", "url=URL('https://example.com/(hidden)?a=(hidden)')"),
+        ("Not Found for url: https://example.com:8/hooks/zebra", "Not Found for url: https://example.com:8/(hidden)"),
+        ("'403' for url 'http://[::1]/zebra'", "'403' for url 'http://[::1]/(hidden)'"),
+        ("exceeded with url: /services/zebra (Caused by", "exceeded with url: /(hidden) (Caused by"),
+        ("timeout to host https://example.com/zebra", "timeout to host https://example.com/(hidden)"),
+        ("webcal://example.com/p/zebra7Qx.ics: gone", "webcal://example.com/(hidden): gone"),
         ("https://zebra@example.com", "https://(hidden)@example.com"),
         ("'Authorization': 'Basic Ym90OnplYnJh'", "'Authorization': 'Basic (hidden)'"),
     ],
@@ -80,7 +87,15 @@ def test_a_credential_is_found_by_its_form(text, shown) -> None:
 
 
 @pytest.mark.parametrize(
-    "text", ["is it up? set a=b", "oci://example.com:5000/app@sha256:0f", "^[a-z]?$", "Basic authentication failed"]
+    "text",
+    [
+        "is it up? set a=b",
+        "see https://example.com/docs/v2/getting-started.html#login",
+        "/etc/x7f/a",
+        "oci://example.com:5000/app@sha256:0f",
+        "^[a-z]?$",
+        "Basic authentication failed",
+    ],
 )
 def test_other_text_stays(text) -> None:
     assert redact(text) == text
@@ -121,6 +136,43 @@ def test_a_span_carries_none(error) -> None:
     [span] = exporter.get_finished_spans()
     assert "turned away" in span.to_json()
     assert "zebra" not in span.to_json()
+
+
+@pytest.mark.parametrize(
+    ("key", "value"),
+    [
+        ("PGHOST", "db-1.example.com"),
+        ("port", "3306"),
+        ("userName", "ann@example.com"),
+        ("POSTGRES_DB", "orders_v2"),
+        ("endpoint", "https://example.com:9000\n"),
+    ],
+)
+def test_a_setting_in_a_secret_stays_in_an_error(key, value) -> None:
+    assert after_reading(value, redact, f"refused: {value}", key=key) == f"refused: {value}"
+
+
+@pytest.mark.parametrize(
+    ("key", "value"),
+    [
+        ("password", "zebra"),
+        ("password-of-user", "zebra"),
+        ("ann", "zebra"),
+        ("username", "zebra0123456789abcdefgh"),
+        ("host", "bot:zebra@example.com"),
+        ("url", "https://example.com/zebra"),
+    ],
+)
+def test_whatever_may_be_a_credential_is_hidden_in_an_error(key, value) -> None:
+    assert after_reading(value, redact, f"refused: {value}", key=key) == "refused: (hidden)"
+
+
+def test_a_password_that_is_a_word_leaves_longer_words_whole() -> None:
+    assert after_reading("root", redact, "rootless: mysql -proot") == "rootless: mysql -p(hidden)"
+
+
+def test_the_path_of_a_stored_url_is_found_alone() -> None:
+    assert after_reading("https://example.com/T0/zebra9", redact, "POST /T0/zebra9") == "POST /(hidden)"
 
 
 def test_the_password_of_a_stored_url_is_found_alone() -> None:
