@@ -35,8 +35,9 @@ _PROGRESS_LAP: Final = 0.1
 """The part of a lap that a run counts for if a further object has caused it, as when each run creates one child."""
 _FIRST_WAIT: Final = 0.5
 _GROWTH: Final = 1.2
-_LONGEST_WAIT: Final = 300.0
-_SUSPECT_FOR: Final = 4 * _LONGEST_WAIT
+_LONGEST_WAIT: Final = 3.0
+"""Seconds. Work in many steps looks like a loop, and has to finish in good time."""
+_SUSPECT_FOR: Final = 1200.0
 """Seconds. In a loop of several keys, each is idle while the others wait."""
 _FOR_ONE_RUN: Final = math.inf
 _REPORT_AGAIN: Final = 600.0
@@ -137,7 +138,8 @@ class LoopBrake:
         if wake.write.number > laps.last_write:
             laps.count += _PROGRESS_LAP if laps.count < _PROMPT_LAPS and _is_progress(wake, laps) else 1
             laps.last_write = wake.write.number
-        laps.woken_by.update(wake.objects)
+        if laps.count < _PROMPT_LAPS:
+            laps.woken_by.update(wake.objects)
         self._follow_up_since[key] = self._clock.now()
         return ChainRun(self._recent, self._clock, self._controller, chain)
 

@@ -28,9 +28,9 @@ from support.notes import NOTES, A, Note, NoteStatus, delay_writes, event_notes,
 CHILDREN = ("red", "green", "blue")
 ACTIONS = {"get": 4, "list": 2, "apply": 6, "create": 2, "return": 2, "wait": 1, "fail": 1, "give up": 1}
 CONDITIONS = ("always", "always", "before the edit", "after the edit", "if missing", "if not listed")
-INTERVAL = 600
-SETTLING = 3000
-OBSERVED = 1200
+INTERVAL = 120
+SETTLING = 200
+OBSERVED = 240
 
 
 @dataclass(frozen=True)
@@ -146,5 +146,7 @@ async def test_it_rests_or_is_named_and_prunes_nothing_silently(fivespot_cluster
     assert not [name for name, kept in deletions if kept], reconciler.steps
     has_timer = reconciler.interval or any(step.action in {"wait", "fail"} for step in reconciler.steps)
     # A timer fires three times at most in the observed time, and each of these runs may cause two more.
-    assert late_runs <= 9, reconciler.steps
-    assert not late_runs or has_timer or await event_notes(cluster.client, "HotLoop"), reconciler.steps
+    at_rest = late_runs <= (9 if has_timer else 0)
+    assert at_rest or await event_notes(cluster.client, "HotLoop"), reconciler.steps
+    # A loop waits 3 seconds between runs, but each timer begins a chain, whose first runs are prompt.
+    assert late_runs <= OBSERVED / 3 + (90 if has_timer else 1), reconciler.steps

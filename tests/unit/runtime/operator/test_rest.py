@@ -46,13 +46,13 @@ async def replace_child(context, number):
     await context.create(CONFIG_MAPS, {"metadata": {"generateName": "a-"}})
 
 
-async def assert_slowed(cluster, runs, written, early=45, late=10):
+async def assert_slowed(cluster, runs, written, early=45, late=21):
     await asyncio.sleep(30)
     assert len(runs) < early
-    await asyncio.sleep(3600)
+    await asyncio.sleep(60)
     runs.clear()
-    await asyncio.sleep(1200)
-    assert 0 < len(runs) <= late
+    await asyncio.sleep(60)
+    assert 15 < len(runs) <= late
     assert any(written in note for note in await event_notes(cluster.client, "HotLoop"))
 
 
@@ -78,7 +78,7 @@ async def test_two_objects_that_wake_each_other_are_slowed(cluster) -> None:
     await cluster.client.apply(NOTES, B, {"spec": {}})
     async with cluster.manager(counted(runs, read_the_other)):
         # Both may begin a chain, and each of the two objects has its prompt runs in each chain.
-        await assert_slowed(cluster, runs, "data.run", early=130, late=20)
+        await assert_slowed(cluster, runs, "data.run", early=130, late=42)
 
 
 async def test_a_fight_between_two_programs_is_slowed(cluster) -> None:
@@ -89,7 +89,7 @@ async def test_a_fight_between_two_programs_is_slowed(cluster) -> None:
         return NoteStatus(phase="Ours")
 
     async with cluster.manager(counted(runs, ours)), cluster.manager(other, name="other"):
-        await assert_slowed(cluster, runs, "status.phase", early=90, late=20)
+        await assert_slowed(cluster, runs, "status.phase", early=90, late=42)
 
 
 async def test_a_controller_without_a_declaration_is_slowed_too(cluster) -> None:
@@ -127,7 +127,9 @@ async def test_a_renewed_timestamp_waits_for_the_interval(cluster) -> None:
     assert not await event_notes(cluster.client, "HotLoop")
 
 
-@pytest.mark.parametrize(("steps", "requeue_after", "seconds"), [(15, 600, 2), (30, None, 30), (80, 0, 5)])
+@pytest.mark.parametrize(
+    ("steps", "requeue_after", "seconds"), [(15, 600, 2), (30, None, 30), (150, None, 420), (80, 0, 5)]
+)
 async def test_a_controller_that_takes_a_step_in_each_run_finishes(cluster, steps, requeue_after, seconds) -> None:
     async def step(context, number):
         found = context.get(CONFIG_MAPS, A)
@@ -177,3 +179,18 @@ async def test_a_controller_that_no_longer_selects_an_object_has_no_say_in_ready
         assert ready(await status_in(cluster, 5))[2] == "no printer"
         await cluster.client.patch(NOTES, A, merge_patch({"metadata": {"labels": {"paperless": ""}}}))
         assert ready(await status_in(cluster, 5))[0] == "True"
+
+
+@pytest.mark.parametrize(("read", "count"), [("get", 2), ("list", 2), ("owned", 1)])
+async def test_only_a_write_of_something_got_or_listed_causes_another_run(cluster, read, count) -> None:
+    async def write(context, number):
+        getattr(context, read)(CONFIG_MAPS, *([A] if read == "get" else []))
+        await write_number(context, str(context.object.head.generation))
+        return NoteStatus(phase=number)
+
+    runs = []
+    async with cluster.manager(counted(runs, write), strict=True):
+        await asyncio.sleep(30)
+        await cluster.client.patch(NOTES, A, merge_patch({"spec": {"text": "two"}}))
+        await asyncio.sleep(30)
+    assert runs.count("two") == count
