@@ -18,6 +18,7 @@ from fivespot.operator import (
     Key,
     NotFoundError,
     Resource,
+    Selector,
     TemporaryError,
     TerminalError,
     connect,
@@ -29,6 +30,8 @@ from fivespot.operator import (
 from fivespot.runtime import owner_reference
 from support.notes import Note, NoteStatus, event_notes
 from support.operators import managing, until
+
+MADE_UP = "bWFkZS11cA=="
 
 
 class Desk:
@@ -166,17 +169,74 @@ async def test_two_controllers_of_a_kind_agree_on_ready(desk) -> None:
     assert len(runs) < 15
 
 
-async def test_a_key_of_string_data_goes_and_one_from_an_earlier_apply_is_named(desk) -> None:
-    owners = [owner_reference(desk.notes, await desk.write("ann bob"))]
-    earlier = {"metadata": {"ownerReferences": owners}, "stringData": {"bob": "made-up", "eve": "made-up"}}
-    await desk.client.apply(SECRETS, desk.key, earlier, field_manager="operator")
+@pytest.mark.parametrize(
+    "earlier",
+    [
+        [{"stringData": {"bob": "made-up", "eve": "made-up"}}],
+        [{"data": {"bob": MADE_UP, "eve": MADE_UP}}],
+        [{"stringData": {"eve": "made-up"}}, {"data": {"bob": MADE_UP}}],
+    ],
+    ids=["as 0.4 applied it", "as 0.5 applied it", "as both did"],
+)
+async def test_a_key_of_string_data_stays_and_is_named_until_it_is_revoked(desk, earlier) -> None:
+    metadata = {"ownerReferences": [owner_reference(desk.notes, await desk.write("ann bob"))]}
+    for body in earlier:
+        await desk.client.apply(SECRETS, desk.key, {"metadata": metadata, **body}, field_manager="operator")
     async with desk.running(store_words, owns=[SECRETS]):
         await desk.ready()
+        assert (await desk.child(SECRETS)).decode()["data"] == dict.fromkeys(["ann", "bob", "eve"], MADE_UP)
+        await desk.events("SecretKeysKept")
+        await desk.client.patch(SECRETS, desk.key, merge_patch({"data": {"eve": None, "theirs": MADE_UP}}))
         await desk.write("ann")
         await desk.ready()
-        [note] = await desk.events("FieldsLeft")
-    assert (await desk.child(SECRETS)).decode()["data"] == {"ann": "bWFkZS11cA==", "eve": "bWFkZS11cA=="}
-    assert note.endswith(": data.eve")
+    assert (await desk.child(SECRETS)).decode()["data"] == dict.fromkeys(["ann", "bob", "theirs"], MADE_UP)
+    notes = await desk.events("SecretKeysKept")
+    assert {note.rpartition(": ")[2] for note in notes} == {"eve", "bob"}
+
+
+async def test_a_key_of_data_goes_and_takes_no_key_of_string_data_along(desk) -> None:
+    steps = {
+        "ann bob": ({"data": {"a": MADE_UP, "b": MADE_UP}}, "ab"),
+        "fewer": ({"data": {"a": MADE_UP}}, "a"),
+        "both parts": ({"data": {"c": MADE_UP}, "stringData": {"d": "made-up"}}, "cd"),
+        "no data": ({"stringData": {"e": "made-up"}}, "de"),
+        "moved": ({"data": {"d": MADE_UP, "e": MADE_UP}}, "de"),
+        "dropped": ({"data": {"e": MADE_UP}}, "e"),
+    }
+
+    async def store(note, context):
+        await context.apply(SECRETS, steps[note.spec.text][0])
+
+    async with desk.running(store, owns=[SECRETS]):
+        for step, (_, keys) in steps.items():
+            await desk.write(step)
+            await desk.ready()
+            assert (await desk.child(SECRETS)).decode()["data"] == dict.fromkeys(keys, MADE_UP), step
+
+
+async def test_a_restored_secret_whose_keys_are_all_applied_has_no_leftovers(desk) -> None:
+    metadata = {**desk.key._asdict(), "ownerReferences": [owner_reference(desk.notes, await desk.write("ann bob"))]}
+    await desk.client.create(SECRETS, {"metadata": metadata, "data": {"ann": MADE_UP}})
+    async with desk.running(store_words, owns=[SECRETS]):
+        await desk.ready()
+    assert not await event_notes(desk.client, "FieldsLeft", desk.key.namespace)
+
+
+@pytest.mark.parametrize("controlled", [False, True], ids=["an orphan", "older than the selector"])
+async def test_a_child_that_the_selector_hid_keeps_its_content(desk, controlled) -> None:
+    async def keep_or_generate(note, context):
+        found = context.get(SECRETS, context.key)
+        await context.apply(SECRETS, {"data": found.decode()["data"] if found else {"seed": "bmV3"}})
+
+    owners = [owner_reference(desk.notes, await desk.write("ann bob"))] if controlled else []
+    metadata = {**desk.key._asdict(), "ownerReferences": owners}
+    await desk.client.create(SECRETS, {"metadata": metadata, "data": {"seed": MADE_UP}})
+    selectors = {SECRETS: Selector.labels({"app": "memo"})}
+    async with desk.running(keep_or_generate, owns=[SECRETS], adopt=[SECRETS], selectors=selectors):
+        await desk.ready()
+    child = await desk.child(SECRETS)
+    assert (child.decode()["data"], child.head.labels) == ({"seed": MADE_UP}, {"app": "memo"})
+    assert not await event_notes(desk.client, "FieldsLeft", desk.key.namespace)
 
 
 def deployment(words):

@@ -3,9 +3,11 @@
 from __future__ import annotations
 
 import shlex
+from collections.abc import Mapping
+from typing import Any
 
 from fivespot.runtime._explain import NameTakenError
-from fivespot.runtime.objects import Object, Patch, Resource, group_of, merge_patch, owner_reference
+from fivespot.runtime.objects import Object, Patch, Resource, Selector, group_of, merge_patch, owner_reference
 from fivespot.runtime.objects.models import encode_json
 
 
@@ -20,9 +22,17 @@ def is_orphan(found: Object, owner_resource: Resource, owner: Object) -> bool:
     return same_kind and controller.name == owner.head.name
 
 
-def adoption_patch(orphan: Object, owner_resource: Resource, owner: Object) -> Patch:
-    """Make the patch that gives an orphan its controller, unless the orphan has changed."""
-    return merge_patch(_with_controller(orphan, owner_resource, owner), orphan.head)
+def missing_labels(found: Object, selector: Selector, wanted: Mapping[str, str]) -> dict[str, str | None]:
+    """Return the change of labels after which a selector matches an object. ``wanted`` are labels that it matches."""
+    return {each.name: wanted.get(each.name) for each in selector.requirements if not each.matches(found.head.labels)}
+
+
+def adoption_patch(orphan: Object, owner_resource: Resource, owner: Object, labels: Mapping[str, str | None]) -> Patch:
+    """Make the patch that gives an orphan its controller and these labels, unless the orphan has changed."""
+    change = _with_controller(orphan, owner_resource, owner)
+    if labels:
+        change["metadata"]["labels"] = labels
+    return merge_patch(change, orphan.head)
 
 
 def name_taken(resource: Resource, found: Object, owner_resource: Resource, owner: Object) -> NameTakenError:
@@ -43,7 +53,7 @@ def name_taken(resource: Resource, found: Object, owner_resource: Resource, owne
     return NameTakenError(409, "AlreadyExists", why, request=f"apply {resource.qualified} {found.key}")
 
 
-def _with_controller(orphan: Object, owner_resource: Resource, owner: Object) -> dict[str, object]:
+def _with_controller(orphan: Object, owner_resource: Resource, owner: Object) -> dict[str, Any]:
     references = orphan.decode(truncate=True)["metadata"].get("ownerReferences", ())
     kept = [each for each in references if not each.get("controller") and each["uid"] != owner.head.uid]
     return {"metadata": {"ownerReferences": [*kept, owner_reference(owner_resource, owner)]}}

@@ -2,16 +2,12 @@
 
 from __future__ import annotations
 
-import base64
 from collections.abc import Mapping
 from typing import Any, Final
-
-import msgspec
 
 from fivespot.runtime.client import Client
 from fivespot.runtime.errors import ConflictError
 from fivespot.runtime.objects import Key, Object, Resource, Selector
-from fivespot.runtime.objects.models import encode_json, fields_of
 
 ATTEMPTS: Final = 5
 """How often a conditional write is sent in one run, while others keep changing the object."""
@@ -51,6 +47,19 @@ def is_controlled(child: Object, owner: Object) -> bool:
     return reference is not None and reference.uid == owner.head.uid
 
 
+async def apply_new_child(client: Client, resource: Resource, key: Key, body: Mapping[str, Any]) -> Object:
+    """Create a child by an apply.
+
+    :raises ConflictError: an object has that name.
+    """
+    return await client.apply(resource, key, at_version(body, _NO_VERSION), force=True)
+
+
+def at_version(body: Mapping[str, Any], version: int | str) -> dict[str, Any]:
+    """Return a body that applies only to that resourceVersion."""
+    return {**body, "metadata": {**body["metadata"], "resourceVersion": str(version)}}
+
+
 async def apply_child(
     client: Client, resource: Resource, key: Key, body: Mapping[str, Any], owner: Object, present: Object | None
 ) -> Object:
@@ -66,24 +75,9 @@ async def apply_child(
             if present is not None and demanded and demanded != version:
                 why = f"it is at version {version}, and the body names {demanded}"
                 raise ConflictError(409, "Conflict", why, request=f"apply {resource.qualified} {key}")
-            conditional = {**body, "metadata": {**body["metadata"], "resourceVersion": version}}
-            return await client.apply(resource, key, conditional, force=True)
+            return await client.apply(resource, key, at_version(body, version), force=True)
         except ConflictError:
             if (attempts := attempts + 1) == ATTEMPTS:
                 raise
         present = await read_current(client, resource, key)
     return present
-
-
-def without_string_data(secret: dict[str, Any]) -> dict[str, Any]:
-    """Move the ``stringData`` of a Secret into its ``data``.
-
-    The server does the same, but records no owner for these keys, so a later apply without one would not remove it.
-    """
-    # Through JSON, because a value may be a SecretStr.
-    texts = msgspec.json.decode(encode_json(secret.get("stringData")))
-    if not isinstance(texts, dict) or not all(isinstance(text, str) for text in texts.values()):
-        return secret  # there is none, or the server says what is wrong with it
-    encoded = {name: base64.b64encode(text.encode()).decode() for name, text in texts.items()}
-    others = {name: value for name, value in secret.items() if name != "stringData"}
-    return others | {"data": {**fields_of(secret.get("data") or {}), **encoded}}

@@ -5,22 +5,24 @@ from __future__ import annotations
 import builtins
 import hashlib
 from collections.abc import Mapping
-from typing import Any, Literal
+from typing import Any, Final, Literal, NoReturn
 
 from fivespot.runtime._explain import MisuseError
 from fivespot.runtime._redaction import names_only
 from fivespot.runtime.cache import Informer
-from fivespot.runtime.errors import StaleReadError
-from fivespot.runtime.objects import EVERYTHING, In, Key, Object, Resource, owner_reference
+from fivespot.runtime.errors import ConflictError, StaleReadError
+from fivespot.runtime.objects import EVERYTHING, In, Key, Object, Resource, merge_patch, owner_reference
 from fivespot.runtime.objects.models import Body, encode_json, fields_of, with_metadata
 from fivespot.runtime.reconcile.dependency_index import Dependency
-from fivespot.runtime.resources import SECRETS
 from fivespot.runtime.telemetry import ObjectRef
 
-from .adoption import adoption_patch, is_orphan, name_taken
-from .children import apply_child, is_controlled, mark_for_pruning, read_current, without_string_data
+from .adoption import adoption_patch, is_orphan, missing_labels, name_taken
+from .children import apply_child, apply_new_child, is_controlled, mark_for_pruning, read_current
 from .leftovers import leftover_fields
-from .shared import BY_CONTROLLER, BY_LABEL, BY_NAMESPACE, Shared
+from .secret_keys import kept_keys_message, with_kept_keys
+from .shared import BY_CONTROLLER, BY_LABEL, BY_NAMESPACE, Applied, Shared, Topic
+
+_NEVER_APPLIED: Final = Applied()
 
 
 class ReconcileContext:
@@ -43,6 +45,10 @@ class ReconcileContext:
         self.state: Any = shared.state
         self._shared = shared
         self._wanted: set[tuple[Resource, Key]] = set()
+        self._read: set[tuple[Resource, Key]] = set()
+        self._not_found: set[tuple[Resource, Key]] = set()
+        self._outdated: StaleReadError | None = None
+        self._warnings: dict[Topic, str] = {}
         self._removed: set[str] = set()
         self._memory = shared.records.of(obj)
         shared.dependencies.forget(self.key)
@@ -53,9 +59,12 @@ class ReconcileContext:
         """Return an object of a kind in ``reads`` or ``owns``; None if it is not known. Such a child is not pruned."""
         informer = self._informer(resource, self._shared.readable_by_name, "reads")
         key = key if resource.namespaced else Key("", key.name)
-        self._wanted.add((resource, key))
+        self._read.add((resource, key))
         self._shared.dependencies.add(self.key, Dependency(resource.group_kind, key))
-        return informer.get(key)
+        found = informer.get(key)
+        if found is None:
+            self._not_found.add((resource, key))
+        return found
 
     def list(
         self, resource: Resource, namespace: str = "", *, labels: Mapping[str, str] | None = None
@@ -88,18 +97,24 @@ class ReconcileContext:
         :raises AlreadyExistsError: an object that this one does not control, and may not ``adopt``, has the name. It is
             never changed, even if it was created an instant ago.
         """
+        if self._outdated is not None:
+            raise self._outdated
         key, child = self._child(resource, body)
-        if resource == SECRETS:
-            child = without_string_data(child)
         present = self._informer(resource, self._shared.owned, "owns").get(key)
+        was_missed = (resource, key) in self._not_found and (resource, key) not in self._wanted
+        if was_missed and present is not None:
+            self._run_again(resource, key)
         self._wanted.add((resource, key))
         digest = hashlib.blake2b(encode_json(child), digest_size=16).digest()
-        last_digest, last_version = self._applied.get((resource, key), (b"", 0))
-        if present is None or digest != last_digest or present.head.version != last_version:
-            present = await self._apply_or_adopt(resource, key, child, present)
-            if digest != last_digest:
+        last = self._applied.get((resource, key), _NEVER_APPLIED)
+        kept_keys = last.kept_keys
+        if present is None or digest != last.digest or present.head.version != last.version:
+            present, kept_keys = await self._send(resource, key, child, present)
+            if digest != last.digest:
                 await self._warn_of_leftovers(resource, child, present)
-        self._memory.applied[resource, key] = (digest, present.head.version)
+        self._memory.applied[resource, key] = Applied(digest, present.head.version, kept_keys)
+        if kept_keys:
+            self._warn_until_chosen(Topic("SecretKeysKept", resource, key), kept_keys_message(key, kept_keys))
         return present
 
     def remove_condition(self, type: str) -> None:
@@ -111,31 +126,60 @@ class ReconcileContext:
         about = ObjectRef.of(self._shared.resource, self.object)
         self._shared.manager.events.event(about, type=type, reason=reason, message=message)
 
-    async def _apply_or_adopt(
-        self, resource: Resource, key: Key, child: Mapping[str, Any], cached: Object | None
-    ) -> Object:
-        owner_resource = self._shared.resource
-        found = await apply_child(self.client, resource, key, child, self.object, cached)
+    async def _send(
+        self, resource: Resource, key: Key, child: Mapping[str, Any], present: Object | None
+    ) -> tuple[Object, tuple[str, ...]]:
+        """Apply a child; return it, and the keys of a Secret that stay."""
+        if present is None:
+            body, _ = await with_kept_keys(self.client, resource, child, None)
+            try:
+                return await apply_new_child(self.client, resource, key, body), ()
+            except ConflictError:
+                present = await read_current(self.client, resource, key)
+            if present is not None and is_controlled(present, self.object):
+                await self._bring_into_cache(resource, present, child)
+        body, kept_keys = await with_kept_keys(self.client, resource, child, present)
+        found = await apply_child(self.client, resource, key, body, self.object, present)
         if is_controlled(found, self.object):
-            return found
-        if resource in self._shared.adopt and is_orphan(found, owner_resource, self.object):
-            adopted = await self._adopt(resource, found)
-            found = await apply_child(self.client, resource, key, child, self.object, adopted)
-        if not is_controlled(found, self.object):
-            self.get(resource, key)  # its change is the reason to try again
-            raise name_taken(resource, found, owner_resource, self.object)
-        return found
+            return found, kept_keys
+        if resource in self._shared.adopt and is_orphan(found, self._shared.resource, self.object):
+            await self._adopt(resource, found, child)
+            self._run_again(resource, key)
+        self.get(resource, key)  # its change is the reason to try again
+        raise name_taken(resource, found, self._shared.resource, self.object)
 
-    async def _adopt(self, resource: Resource, orphan: Object) -> Object:
+    async def _bring_into_cache(self, resource: Resource, unseen: Object, child: Mapping[str, Any]) -> None:
+        """Label a child that the selector has missed, and end the run. Return if the cache cannot show it."""
+        if labels := self._missing_labels(resource, unseen, child):
+            await self.client.patch(resource, unseen.key, merge_patch({"metadata": {"labels": labels}}, unseen.head))
+        if labels or self._shared.owned[resource].get(unseen.key) is not None:
+            self._run_again(resource, unseen.key)
+
+    def _missing_labels(self, resource: Resource, found: Object, child: Mapping[str, Any]) -> dict[str, str | None]:
+        selector = self._shared.selectors.get(resource, EVERYTHING)
+        return missing_labels(found, selector, child["metadata"].get("labels", {}))
+
+    def _run_again(self, resource: Resource, key: Key) -> NoReturn:
+        """End a run that may have taken a child for absent, and may have made up its content anew."""
+        self._outdated = StaleReadError(f"{resource.kind} {key} exists already; the next run can read it")
+        raise self._outdated
+
+    async def _adopt(self, resource: Resource, orphan: Object, child: Mapping[str, Any]) -> None:
         # The cache may not show yet that the owner was deleted with --cascade=orphan. If the run took the orphan back,
         # the garbage collector would delete it.
         owner = await read_current(self.client, self._shared.resource, self.key)
         if owner is None or owner.head.uid != self.object.head.uid or owner.head.deleting:
             raise StaleReadError(f"{self._shared.resource.kind} {self.key} is deleted, so it adopts nothing")
-        adopted = await self.client.patch(resource, orphan.key, adoption_patch(orphan, self._shared.resource, owner))
+        labels = self._missing_labels(resource, orphan, child)
+        await self.client.patch(resource, orphan.key, adoption_patch(orphan, self._shared.resource, owner, labels))
         with names_only():
             self.event("Adopted", f"adopted {resource.kind} {orphan.key}")
-        return adopted
+
+    def _warn_until_chosen(self, topic: Topic, message: str) -> None:
+        """Warn of something that stays because the program does not say whether it should."""
+        if self._memory.warnings.get(topic) != message:
+            self._shared.warn(self.object, topic.reason, message)
+        self._warnings[topic] = self._memory.warnings[topic] = message
 
     async def _warn_of_leftovers(self, resource: Resource, body: Mapping[str, Any], child: Object) -> None:
         if fields := await leftover_fields(self.client, resource, body, child, self.object):

@@ -67,12 +67,14 @@ def controller_for(
     :param name: of the controller; by default the kind in lower case.
     :param timeout: seconds after which ``reconcile`` or ``finalize`` is cancelled and counts as failed.
     :param selectors: for kinds in ``owns`` and ``reads``, the objects to cache. Children get the labels that their
-        selector fixes. For a kind that is in both, all objects are cached, and ``context.get`` finds any of them.
+        selector fixes. For a kind that is in both, all objects are cached, with a warning in the log, and
+        ``context.get`` finds any of them.
     :param prune: kinds in ``owns`` whose children are deleted when ``reconcile`` returns without having applied them,
         created them or read them by name. Only those are deleted that this controller made while it pruned their kind.
-        To end a run early, raise :class:`TemporaryError`.
+        One that is only read causes a Warning. To end a run early, raise :class:`TemporaryError`.
     :param adopt: kinds in ``owns`` for which ``context.apply`` takes over an object of the child's name that has no
         controller, as after a restore. Whoever may create an owner can then have such an object changed and deleted.
+        The run that adopts it ends without changing its content, and the next one can read it.
     :param lifespan: returns an async context manager, which is entered before the first run of a term as leader and
         left after the last. Its value is ``context.state``. If it fails, it is entered again after a back-off. If
         it has a required parameter, it is called with the :class:`Client`.
@@ -115,6 +117,7 @@ def controller_for(
         controller = context.controller(name, run, workers=workers, timeout=timeout + _STEPS, records=shared.records)
         shared.controller = controller
         controller._runner.waits_for_hung_calls = False
+        controller._beside.append(shared.renew_warnings)
         if lifespan is not None:
             controller._run_within(with_client(lifespan, context.client), partial(setattr, shared, "state"))
         _add_sources(controller, shared, reads)

@@ -40,11 +40,11 @@ async def leftover_fields(
     left: set[_Path] = set()
     if creators:
         left = {path for path in _paths_of(creators) - _paths_of(applied) if path[:2] != _OWNERS}
+    if resource == SECRETS:
+        # The server stores in data what is applied as stringData.
+        left -= {("f:data", *path[1:]) for path in _paths_of(applied) if path[0] == "f:stringData"}
     if left:
         left -= await _paths_with_defaults(client, resource, body)
-    if resource == SECRETS and entries:
-        # A key that was applied through stringData belongs to no field manager.
-        left |= {("f:data", f"f:{name}") for name in stored.get("data") or ()} - _paths_of(entries)
     # An item of a list is named as a whole, and a map by its entries.
     items = {path for path in left if path[-1].startswith("k:")}
     left = {path for path in left if not any(path[:length] in items for length in range(len(path)))}

@@ -13,7 +13,7 @@ from fivespot.runtime.telemetry import ObjectRef
 
 from .children import is_marked
 from .context import ReconcileContext
-from .shared import Shared
+from .shared import Shared, Topic
 
 _log = structlog.get_logger(__name__)
 
@@ -26,6 +26,9 @@ async def prune_children(shared: Shared, context: ReconcileContext) -> None:
                 continue
             if not is_marked(child, shared.name):
                 continue
+            if (resource, child.key) in context._read:
+                context._warn_until_chosen(Topic("ChildKept", resource, child.key), _kept_message(resource, child))
+                continue
             current = shared.objects.get(context.key)
             if current is None or current.head.generation != context.object.head.generation:
                 return  # the new spec may want it, and has a run of its own
@@ -34,6 +37,14 @@ async def prune_children(shared: Shared, context: ReconcileContext) -> None:
             # At the version in which it was seen to be ours. The change behind a conflict causes another run.
             with suppress(ConflictError):
                 await context.client.delete(resource, child.key, uid=child.head.uid, version=child.head.version)
+
+
+def _kept_message(resource: Resource, child: Object) -> str:
+    return (
+        f"{resource.kind} {child.key} is not pruned, because the run reads it by name, although it neither applies nor "
+        "creates it. To have it deleted, find it with context.list instead of get. To keep it, call context.create for "
+        "it in every run and ignore AlreadyExistsError, or remove its kind from prune"
+    )
 
 
 @names_only()

@@ -80,6 +80,16 @@ def read_object(obj: Object, model: type[T]) -> tuple[T, list[str]]:
     return typed, [name for name in stored if name not in kept]
 
 
+def assigned_status(typed: object, obj: Object, model: type[Any]) -> Any:
+    """Return the status of ``typed``, which was read from ``obj``, if it has been changed since; otherwise None."""
+    status = _status_of(typed)
+    return None if status == _status_of(read_object(obj, model)[0]) else status
+
+
+def _status_of(typed: object) -> Any:
+    return typed.get("status") if isinstance(typed, Mapping) else getattr(typed, "status", None)
+
+
 def as_status(result: object, model: type[Status]) -> Status | None:
     """Return the result of a run as a status. A mapping has the fields of one.
 

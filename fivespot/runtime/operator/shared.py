@@ -2,9 +2,10 @@
 
 from __future__ import annotations
 
+import asyncio
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
-from typing import Any, Final
+from typing import Any, Final, NamedTuple
 from weakref import WeakKeyDictionary, WeakSet
 
 import structlog
@@ -23,6 +24,8 @@ BY_LABEL: Final = "label"
 BY_NAMESPACE: Final = "namespace"
 """Any other list depends on ``Key(namespace, "")`` in this one."""
 _WARN_AGAIN: Final = 600.0
+_RENEW_WARNINGS: Final = 1800.0
+"""Seconds. The API server keeps an event for an hour."""
 _WORST_FIRST: Final = {"False": 0, "Unknown": 1}
 
 _controllers: Final[WeakKeyDictionary[Cache, dict[GroupKind, WeakSet[Shared]]]] = WeakKeyDictionary()
@@ -31,17 +34,39 @@ _controllers: Final[WeakKeyDictionary[Cache, dict[GroupKind, WeakSet[Shared]]]] 
 _log = structlog.get_logger(__name__)
 
 
+class Applied(NamedTuple):
+    """The last apply of one child.
+
+    :param digest: of the body.
+    :param version: that the apply gave.
+    :param kept_keys: of a Secret, which stayed although the body lacks them.
+    """
+
+    digest: bytes = b""
+    version: int = 0
+    kept_keys: tuple[str, ...] = ()
+
+
+class Topic(NamedTuple):
+    """What a standing warning is about: its reason, and a child."""
+
+    reason: str
+    resource: Resource
+    key: Key
+
+
 @dataclass(slots=True)
 class Memory:
     """What is kept of one object between runs.
 
-    :param applied: for each child, the digest of the body that was last applied, and the version that it gave.
+    :param warnings: the messages that are renewed until a run succeeds without repeating them.
     :param failing_since: when the first of the runs failed that have failed in a row, on the monotonic clock.
     :param interval: the ``requeue_after`` of the last run that succeeded.
     :param ready: what this controller last had to say in the condition Ready.
     """
 
-    applied: dict[tuple[Resource, Key], tuple[bytes, int]] = field(default_factory=dict)
+    applied: dict[tuple[Resource, Key], Applied] = field(default_factory=dict)
+    warnings: dict[Topic, str] = field(default_factory=dict)
     failing_since: float | None = None
     interval: float | None = None
     ready: Condition | None = None
@@ -87,6 +112,7 @@ class Shared:
         self.readable = {each: informer_of(each) for each in reads if each not in self.owned} | self.owned
         # The selector of an owned kind describes the children. A user's object of that kind lacks their labels.
         unselected = {each: manager.cache.informer(each) for each in selectors if each in owns and each in reads}
+        self._cached_whole = tuple(unselected)
         self.readable_by_name = self.readable | unselected
         self.objects = manager.cache.informer(resource)
         for informer in self.owned.values():
@@ -131,6 +157,23 @@ class Shared:
         if self._warnings.allow((obj.head.uid, message), self.manager.clock.monotonic()) is not None:
             _log.warning(message, reason=reason)
             self.manager.events.event(ObjectRef.of(self.resource, obj), type="Warning", reason=reason, message=message)
+
+    async def renew_warnings(self) -> None:
+        """Repeat the warnings that wait for a change of the program, until cancelled. An object at rest has no runs."""
+        while True:
+            for each in self._cached_whole:
+                _log.warning(
+                    f"every {each.kind} is cached despite its selector, because the kind is in both owns and reads. To "
+                    "save that memory, remove it from reads, and read objects that the selector does not match with "
+                    "context.client.get. To go on caching all of them, remove it from selectors",
+                    controller=self.name,
+                )
+            await asyncio.sleep(_RENEW_WARNINGS)
+            for key, memory in [(key, memory) for key, memory in self.records.items() if memory.warnings]:
+                if (obj := self.objects.get(key)) is not None:
+                    for topic, message in memory.warnings.items():
+                        self.warn(obj, topic.reason, message)
+                await asyncio.sleep(0)
 
 
 def _controller_uid(change: Change) -> Iterable[str]:

@@ -34,7 +34,7 @@ from fivespot.runtime.reconcile import DONE, Result, ensure_finalizer, remove_fi
 from .children import ATTEMPTS, read_current
 from .context import ReconcileContext
 from .pruning import prune_children
-from .reports import as_status, next_status, read_object, stated_ready, stored_status, untouched_fields
+from .reports import as_status, assigned_status, next_status, read_object, stated_ready, stored_status, untouched_fields
 from .shared import Shared
 
 if TYPE_CHECKING:
@@ -49,6 +49,8 @@ _RACES_TOLERATED: Final = 15.0
 """Seconds for which runs may lose races before that is reported. The next run usually wins."""
 _SHORTEST_RETRY: Final = 1.0
 """Seconds below which ``requeue_after`` does not shorten the back-off of a failing run."""
+_AFTER_OUTDATED: Final = 0.1
+"""Seconds until a run is repeated that has met a child which it could not read. A back-off would grow with each one."""
 
 _log = structlog.get_logger(__name__)
 
@@ -97,12 +99,13 @@ class _Run(Generic[T]):
         self._memory = self._context._memory
         self._reported: BaseException | None = None
         self._wrote_status = False
+        self._typed: T | None = None
         self._interrupted: FivespotError | None = None
 
     async def run(self, wanted: bool) -> Result:
         context, model = self._context, self._declared.model
         if self._shared.prune:
-            read_by_name.set(context._wanted)
+            read_by_name.set(context._read)
         try:
             typed, misfits = read_object(context.object, model)
         except ProtocolError as error:
@@ -112,18 +115,21 @@ class _Run(Generic[T]):
             fields = ", ".join(f"status.{name}" for name in misfits)
             context.event("StatusIgnored", f"read as absent, because the model refuses it: {fields}", type="Warning")
         try:
-            await (self._reconcile(typed) if wanted else self._finalize(typed))
-        except TemporaryError as waiting:
-            self._memory.failing_since = None
-            _log.info("waiting", reason=explain(waiting), retry_in=waiting.delay)
-            await self._report("Waiting" if wanted else "Finalizing", explain(waiting))
-            return Result(waiting.delay)
+            try:
+                await (self._reconcile(typed) if wanted else self._finalize(typed))
+            except TemporaryError as waiting:
+                await self._report_waiting("Waiting" if wanted else "Finalizing", waiting)
+                return Result(waiting.delay if context._outdated is None else _AFTER_OUTDATED)
         except (Exception, asyncio.CancelledError) as error:
+            if context._outdated is not None and isinstance(error, Exception):
+                _log.info("running again", reason=str(context._outdated))
+                return Result(_AFTER_OUTDATED)
             if self._is_news(error):
                 await self._report("ReconcileFailed" if wanted else "FinalizeFailed", explain(error))
             self._keep_interval(error)
             raise
         self._memory.failing_since = None
+        self._memory.warnings = context._warnings
         self._memory.interval = context.requeue_after
         return Result(context.requeue_after)
 
@@ -138,11 +144,7 @@ class _Run(Generic[T]):
             except NotFoundError:
                 return
             typed = read_object(context.object, declared.model)[0]
-        result = await self._call("reconcile", declared.reconcile, typed)
-        self._wrote_status = (writes := run_writes.get()) is not None and writes.statuses.get(
-            context.key
-        ) == self._resource
-        result = result if declared.status is None else as_status(result, declared.status)
+        result = self._as_result(await self._call("reconcile", declared.reconcile, typed))
         try:
             self._require_whole_call()
             await prune_children(self._shared, context)
@@ -183,6 +185,7 @@ class _Run(Generic[T]):
 
     async def _call(self, name: str, function: Callable[[T, ReconcileContext], Any], typed: T) -> Any:
         require_no_hung_call(self._shared.controller.enqueue)
+        self._typed = typed
         limit = asyncio.timeout(self._declared.timeout)
         overdue = f"{name} did not finish within {self._declared.timeout:g} s"
         try:
@@ -197,10 +200,29 @@ class _Run(Generic[T]):
             self._interrupted = OverdueError(overdue)
         elif self._shared.stopped:
             self._interrupted = FivespotError(f"the controller stopped during {name}")
+        else:
+            self._interrupted = self._context._outdated
         return result
 
+    def _as_result(self, status: Any) -> Any:
+        """Take the status with which the function has ended."""
+        writes = run_writes.get()
+        self._wrote_status = writes is not None and writes.statuses.get(self._context.key) == self._resource
+        return status if self._declared.status is None else as_status(status, self._declared.status)
+
+    async def _report_waiting(self, reason: str, waiting: TemporaryError) -> None:
+        """Write why the function waits, and what it has assigned to the status of its object."""
+        message = explain(waiting)
+        _log.info("waiting", reason=message, retry_in=waiting.delay)
+        status = assigned_status(self._typed, self._context.object, self._declared.model)
+        if status is None:
+            await self._report(reason, message)
+        else:
+            await self._write(self._as_result(status), Condition("Ready", "False", reason, message), overrule=True)
+        self._memory.failing_since = None
+
     def _require_whole_call(self) -> None:
-        """Fail if the function swallowed its cancellation: it returned, but did only a part of its work."""
+        """Fail if the function swallowed what had to end it: it returned, but did only a part of its work."""
         if self._interrupted is not None:
             raise self._interrupted
 

@@ -13,7 +13,7 @@ from fivespot.runtime.objects import Exists
 from fivespot.runtime.operator import controller_for
 from fivespot.runtime.resources import CONFIG_MAPS, SECRETS
 from fivespot.testing.faults import Latency, Reset, Rule
-from support.notes import NOTES, A, Note, NoteStatus, event_notes, ready, status_in, with_note
+from support.notes import NOTES, A, Note, NoteStatus, delay_writes, event_notes, ready, status_in, with_note
 
 THEIRS = {"metadata": {"name": "a", "namespace": "default"}, "data": {"text": "theirs"}}
 
@@ -279,3 +279,36 @@ async def test_nothing_is_pruned_while_a_kind_that_is_read_is_not_installed(clus
         await asyncio.sleep(200)
         assert await names(cluster) == {"one"}
         assert memos.qualified in running.manager.health.ready().text()
+
+
+@pytest.mark.parametrize("way", ["in turn", "gathered", "in a task group", "ignoring errors"])
+@pytest.mark.parametrize("watch_first", [False, True])
+async def test_many_orphans_are_adopted_soon_and_none_is_overwritten_or_pruned(cluster, way, watch_first) -> None:
+    keys = [Key("default", f"shard-{number}") for number in range(25)]
+
+    def body(context, key):
+        found = context.get(CONFIG_MAPS, key)
+        return {"metadata": {"name": key.name}, "data": found.decode()["data"] if found else {"seed": "new"}}
+
+    async def reconcile(note, context):
+        bodies = [body(context, key) for key in keys]
+        if way == "gathered":
+            await asyncio.gather(*(context.apply(CONFIG_MAPS, each) for each in bodies))
+        elif way == "in a task group":
+            async with asyncio.TaskGroup() as group:
+                for each in bodies:
+                    group.create_task(context.apply(CONFIG_MAPS, each))
+        else:
+            for each in bodies:
+                with suppress(Exception if way == "ignoring errors" else ()):
+                    await context.apply(CONFIG_MAPS, each)
+
+    for key in keys:
+        await cluster.client.apply(CONFIG_MAPS, key, {"data": {"seed": "old"}})
+    delay_writes(cluster, watch_first=watch_first)
+    kinds = {name: [CONFIG_MAPS] for name in ("owns", "adopt", "prune")}
+    selectors = {CONFIG_MAPS: Selector.labels({"app": "notes"})}
+    async with cluster.manager(controller_for(NOTES, Note, reconcile, selectors=selectors, **kinds), strict=True):
+        assert ready(await status_in(cluster, 10))[0] == "True"
+    found = await cluster.client.list(CONFIG_MAPS, "default")
+    assert [(each.head.controller.name, each.decode()["data"]) for each in found] == [("a", {"seed": "old"})] * 25

@@ -321,3 +321,37 @@ async def test_busy_workers_reach_every_object_from_before_the_start(cluster, wo
         await asyncio.sleep(250 / workers)
     assert len(set(runs)) == 41
     assert runs.index("new") == workers
+
+
+@pytest.mark.parametrize("step", ["reconcile", "finalize"])
+@pytest.mark.parametrize("replaces", [False, True])
+async def test_a_run_that_waits_has_the_status_that_it_assigned_written(cluster, step, replaces) -> None:
+    def wait(note, context):
+        if replaces:
+            note.status = NoteStatus(phase="Draining")
+        else:
+            note.status.phase = "Draining"
+        raise TemporaryError("two jobs are left")
+
+    def reconcile(note, context):
+        return NoteStatus(phase="Serving", text_length=3) if note.spec.text == "one" else wait(note, context)
+
+    async with cluster.manager(controller_for(NOTES, Note, reconcile, finalizer=FINALIZER, finalize=wait), strict=True):
+        await asyncio.sleep(1)
+        if step == "finalize":
+            await cluster.client.delete(NOTES, A, uid=(await cluster.client.get(NOTES, A)).head.uid)
+        else:
+            await cluster.client.patch(NOTES, A, merge_patch({"spec": {"text": "two"}}))
+        status = await status_in(cluster, 1)
+        assert await status_in(cluster, 200) == status
+    assert (status["phase"], status.get("textLength")) == ("Draining", None if replaces else 3)
+    assert ready(status)[::2] == ("False", "two jobs are left")
+
+
+async def test_a_waiting_run_of_an_untyped_object_has_its_status_written(cluster) -> None:
+    def reconcile(note, context):
+        note["status"] = {"phase": "Queued"}
+        raise TemporaryError("the printer is busy")
+
+    async with cluster.manager(controller_for(NOTES, dict, reconcile), strict=True):
+        assert (await status_in(cluster, 1))["phase"] == "Queued"
