@@ -33,12 +33,12 @@ from fivespot.testing.conformance import (
     Spec,
     Subject,
     Timing,
-    check_provider,
     read_samples,
     read_spec,
     soon,
     with_provider,
 )
+from fivespot.testing.conformance.runner import Place, check_at
 
 from .provider_loader import load_providers
 
@@ -153,12 +153,12 @@ async def _check(given: dict[str, Any], provider: Provider[Any] | None) -> Confo
             rng=rng,
             like_kubectl=True,
         )
+        place = Place.choose(given["namespace"], rng)
         check = partial(
-            check_provider,
+            check_at,
+            place,
             client=connection.client,
             clock=clock,
-            rng=rng,
-            namespace=given["namespace"],
             timing=timing,
             skip=given["skip"],
             only=given["only"],
@@ -179,6 +179,7 @@ async def _check(given: dict[str, Any], provider: Provider[Any] | None) -> Confo
                 clock=clock,
                 kubeconfig=given["kubeconfig"],
                 context=given["context"],
+                namespace=place.namespace,
             )
     except ConfigError:
         raise

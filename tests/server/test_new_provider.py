@@ -33,7 +33,11 @@ def test_its_tests_pass_as_generated_and_every_rule_is_kept(project: Path, contr
     done = subprocess.run(
         [sys.executable, "-m", "pytest", "-v", "-W", "error", "-p", "no:cacheprovider", "-p", "no:randomly"],
         cwd=project,
-        env={**os.environ, "KUBECONFIG": str(control_plane.admin_kubeconfig), "PYTHONDONTWRITEBYTECODE": "1"},
+        env={
+            **os.environ,
+            "FIVESPOT_CONFORMANCE_KUBECONFIG": str(control_plane.admin_kubeconfig),
+            "PYTHONDONTWRITEBYTECODE": "1",
+        },
         capture_output=True,
         text=True,
         check=False,
@@ -76,7 +80,7 @@ def test_it_works_under_the_rights_of_its_own_manifests(project: Path, control_p
 def test_its_conformance_tests_need_no_cluster(tmp_path: Path) -> None:
     write_project(NAMES, tmp_path / "project")
     command = [sys.executable, "-m", "pytest", "-q", "-W", "error", "-p", "no:cacheprovider", "-k", "conformance"]
-    environ = {**os.environ, "KUBECONFIG": ""}
+    environ = {**os.environ, "KUBECONFIG": str(tmp_path / "unused")}
     done = subprocess.run(command, cwd=tmp_path / "project", env=environ, capture_output=True, text=True, check=False)
     assert f"{len(RULES)} passed" in done.stdout, done.stdout + done.stderr
 

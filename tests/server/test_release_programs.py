@@ -36,7 +36,9 @@ def test_the_tests_of_a_releases_pages_and_generated_provider_pass(
     done = subprocess.run(
         [sys.executable, "-m", "pytest", *OPTIONS.split(), "-k", f"not {GENERATED_AGAIN}", "pages", "provider/tests"],
         cwd=folder,
-        env=os.environ | {"KUBECONFIG": str(plane.admin_kubeconfig), "PYTHONPATH": str(folder / "provider")},
+        env=os.environ
+        | dict.fromkeys(("KUBECONFIG", "FIVESPOT_CONFORMANCE_KUBECONFIG"), str(plane.admin_kubeconfig))
+        | {"PYTHONPATH": str(folder / "provider")},
         capture_output=True,
         text=True,
         check=False,

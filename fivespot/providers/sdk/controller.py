@@ -45,7 +45,15 @@ _log = structlog.get_logger("fivespot.provider")
 
 def build_controller(provider: Provider[Any], context: ManagerContext) -> Controller:
     """The controller of one kind of schedule. Its CRD may be installed later; it is waited for."""
+    return build_confined_controller(provider, None, context)
+
+
+def build_confined_controller(
+    provider: Provider[Any], selects: Callable[[Object], bool] | None, context: ManagerContext
+) -> Controller:
+    """As :func:`build_controller`, but only for the schedules that ``selects`` accepts. Decisions may read any."""
     controller = _ProviderController(provider.name, lambda: provider, context, provider.workers, provider.timeout)
+    controller.selects = selects
     controller.watches(controller.open(provider.resource), predicate=not_written_by(controller.name))
     controller.reconciler()
     return controller
@@ -74,6 +82,8 @@ class _ProviderController(Controller):
 
     One check of the clock for all of them is cheap, where a wake-up of each would not be.
     """
+
+    selects: Callable[[Object], bool] | None = None
 
     def __init__(
         self, name: str, load: Callable[[], Provider[Any]], context: ManagerContext, workers: int, timeout: float
@@ -173,7 +183,8 @@ class _ProviderController(Controller):
                     task.cancel()
 
     def _cached(self, key: Key) -> Object | None:
-        return self._informer.get(key) if self._informer is not None else None
+        obj = self._informer.get(key) if self._informer is not None else None
+        return obj if obj is None or self.selects is None or self.selects(obj) else None
 
     async def _poll(self) -> None:
         await self._has_poller.wait()

@@ -7,7 +7,7 @@ import os
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import replace
 from functools import partial
-from typing import Any, ClassVar
+from typing import Any, ClassVar, Final
 
 import pytest
 
@@ -19,8 +19,12 @@ from .harness import NOT_CHECKED
 from .host import with_provider
 from .report import ConformanceReport, RuleOutcome
 from .rules import RULES
-from .runner import check_provider
+from .runner import Place, check_at
 from .subject import Restart, Subject, Timing
+
+_CLUSTER_VARIABLE: Final = "FIVESPOT_CONFORMANCE_KUBECONFIG"
+"""Not KUBECONFIG, which many shells have set to a cluster that is in use."""
+_HOW_TO_ASK: Final = f"to check it on a cluster, set {_CLUSTER_VARIABLE} to that cluster's kubeconfig"
 
 
 class ProviderConformance:
@@ -50,10 +54,10 @@ class ProviderConformance:
     @pytest.fixture(scope="class")
     @classmethod
     def conformance_kubeconfig(cls) -> str:
-        """The kubeconfig of the server to run against: ``KUBECONFIG``; "" has ``provider`` checked in memory."""
-        found = os.environ.get("KUBECONFIG", "")
+        """The cluster to run on: ``FIVESPOT_CONFORMANCE_KUBECONFIG``; "" has ``provider`` checked in memory."""
+        found = os.environ.get(_CLUSTER_VARIABLE, "")
         if not found and cls.provider is None:
-            pytest.skip("KUBECONFIG is not set, so there is no server to check the provider on")
+            pytest.skip(f"the provider runs elsewhere; {_HOW_TO_ASK}")
         return found
 
     @pytest.fixture(scope="class")
@@ -77,15 +81,8 @@ class ProviderConformance:
                 rng=rng,
                 offload=ThreadOffload(),
             )
-            check = partial(
-                check_provider,
-                client=connection.client,
-                clock=clock,
-                rng=rng,
-                namespace=cls.namespace,
-                timing=cls.timing,
-                skip=cls.skip,
-            )
+            place = Place.choose(cls.namespace, rng)
+            check = partial(check_at, place, client=connection.client, clock=clock, timing=cls.timing, skip=cls.skip)
 
             async def work(restart: Restart) -> ConformanceReport:
                 return await check(replace(conformance_subject, restart=restart))
@@ -94,7 +91,12 @@ class ProviderConformance:
                 if cls.provider is None:
                     return await check(conformance_subject)
                 return await with_provider(
-                    cls.provider, connection.client, work, clock=clock, kubeconfig=conformance_kubeconfig
+                    cls.provider,
+                    connection.client,
+                    work,
+                    clock=clock,
+                    kubeconfig=conformance_kubeconfig,
+                    namespace=place.namespace,
                 )
 
         # In a thread, because pytest plugins may keep an event loop for this one.
@@ -108,8 +110,22 @@ class ProviderConformance:
 
     @pytest.fixture(scope="class", autouse=True)
     @classmethod
+    def _conformance_cluster_note(cls, pytestconfig: pytest.Config) -> None:
+        """Say that KUBECONFIG is passed over, also if the tests are skipped. pytest orders such fixtures by name."""
+        chooser = next(each for each in cls.__mro__ if "conformance_kubeconfig" in vars(each))
+        if chooser is ProviderConformance and os.environ.get("KUBECONFIG") and not os.environ.get(_CLUSTER_VARIABLE):
+            note = f"{cls.__name__} does not use KUBECONFIG for the provider; {_HOW_TO_ASK}"
+            pytestconfig.pluginmanager.register(_Summary([note]))
+
+    @pytest.fixture(scope="class", autouse=True)
+    @classmethod
     def _conformance_summary(cls, pytestconfig: pytest.Config, conformance_report: ConformanceReport) -> None:
-        pytestconfig.pluginmanager.register(_NotCheckedSummary(conformance_report))
+        lines = [
+            f"{conformance_report.kind}, rule {result.rule.id}: {NOT_CHECKED}{unchecked}"
+            for result in conformance_report.results
+            if (unchecked := result.seen.partition(NOT_CHECKED)[2])
+        ]
+        pytestconfig.pluginmanager.register(_Summary(lines))
 
     @pytest.mark.parametrize("rule", [rule.id for rule in RULES])
     def test_rule(self, rule: str, conformance_report: ConformanceReport) -> None:
@@ -121,13 +137,12 @@ class ProviderConformance:
             pytest.skip(result.seen)
 
 
-class _NotCheckedSummary:
+class _Summary:
     """A pytest plugin that lists what a run could not check, since pytest shows nothing of a test that passed."""
 
-    def __init__(self, report: ConformanceReport) -> None:
-        self._report = report
+    def __init__(self, lines: list[str]) -> None:
+        self._lines = lines
 
     def pytest_terminal_summary(self, terminalreporter: Any) -> None:
-        for result in self._report.results:
-            if unchecked := result.seen.partition(NOT_CHECKED)[2]:
-                terminalreporter.write_line(f"{self._report.kind}, rule {result.rule.id}: {NOT_CHECKED}{unchecked}")
+        for line in self._lines:
+            terminalreporter.write_line(line)

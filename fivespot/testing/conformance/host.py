@@ -4,17 +4,25 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Awaitable, Callable
+from dataclasses import replace
 from typing import Any, TypeVar
 
-from fivespot.providers.sdk import Provider, build_controller
+import structlog
+
+from fivespot.providers.sdk import Provider
+from fivespot.providers.sdk.controller import build_confined_controller
 from fivespot.runtime import (
+    CRDS,
     Client,
     Clock,
     ConfigError,
     Controller,
     ForbiddenError,
     InvalidError,
+    Key,
     ManagerContext,
+    NotFoundError,
+    Object,
     open_manager,
 )
 from fivespot.runtime.crd import SchemaError
@@ -28,6 +36,8 @@ T = TypeVar("T")
 _LIMIT = 30.0
 _POLL = 0.1
 
+_log = structlog.get_logger(__name__)
+
 
 async def with_provider(
     provider: Provider[Any],
@@ -37,20 +47,33 @@ async def with_provider(
     clock: Clock,
     kubeconfig: str | None = None,
     context: str | None = None,
+    namespace: str | None = None,
 ) -> T:
     """Run ``work`` while a provider's kind is installed and its controller runs; returns the result of ``work``.
 
-    The definition is applied over an existing one. If there was none, it is removed afterwards.
+    Schedules that exist already are left alone, because machines may follow them. So is their definition. One without
+    objects is replaced, and if there was none, it is removed afterwards.
 
     :param work: receives a function that restarts the controller without its in-memory state.
     :param kubeconfig: kubeconfig for the controller, which has its own connection.
+    :param namespace: the only one whose schedules the controller decides; it need not exist yet. None for all.
     :raises ConfigError: the definition is refused, or the controller does not start.
     """
-    before = await _install(provider, client, clock)
+    try:
+        in_use = await _existing_schedules(provider, client)
+        before = bool(in_use) or await apply_definition(client, clock, provider.resource, provider.definition())
+        if in_use:
+            await _warn_of_other_definition(provider, client)
+    except (ForbiddenError, InvalidError, SchemaError) as error:
+        raise ConfigError(f"the definition of {provider.kind} cannot be installed: {error}") from error
+
+    def selects(schedule: Object) -> bool:
+        return namespace in {None, schedule.head.namespace} and schedule.head.uid not in in_use
+
     try:
         with single_error():
             async with asyncio.TaskGroup() as group:
-                host = _Host(provider, group, kubeconfig, context)
+                host = _Host(provider, selects, group, kubeconfig, context)
                 await host.start()
                 try:
                     return await work(host.restart)
@@ -65,9 +88,15 @@ class _Host:
     """The controller of a provider, in a new manager for each start."""
 
     def __init__(
-        self, provider: Provider[Any], group: asyncio.TaskGroup, kubeconfig: str | None, context: str | None
+        self,
+        provider: Provider[Any],
+        selects: Callable[[Object], bool],
+        group: asyncio.TaskGroup,
+        kubeconfig: str | None,
+        context: str | None,
     ) -> None:
         self._provider = provider
+        self._selects = selects
         self._group = group
         self._kubeconfig = kubeconfig
         self._context = context
@@ -106,7 +135,7 @@ class _Host:
         async with open_manager(name, kubeconfig=self._kubeconfig, context=self._context) as manager:
 
             def build(context: ManagerContext) -> Controller:
-                controller = build_controller(self._provider, context)
+                controller = build_confined_controller(self._provider, self._selects, context)
                 self._controllers = [controller]
                 started.set()
                 return controller
@@ -115,9 +144,33 @@ class _Host:
             await manager.run(stop)
 
 
-async def _install(provider: Provider[Any], client: Client, clock: Clock) -> bool:
-    """Install the definition and wait until the kind is served; returns whether it existed before."""
+async def _existing_schedules(provider: Provider[Any], client: Client) -> set[str]:
+    """Return the uids of the kind's objects in all namespaces.
+
+    :raises ConfigError: there are some, and their definition does not serve the provider's version.
+    """
     try:
-        return await apply_definition(client, clock, provider.resource, provider.definition())
-    except (ForbiddenError, InvalidError, SchemaError) as error:
-        raise ConfigError(f"the definition of {provider.kind} cannot be installed: {error}") from error
+        installed = await client.get(CRDS, Key("", provider.resource.qualified))
+    except NotFoundError:
+        return set()
+    served = [each["name"] for each in installed.decode()["spec"]["versions"] if each["served"]]
+    version = provider.version if provider.version in served else next(iter(served), provider.version)
+    found = await client.list(replace(provider.resource, version=version), metadata_only=True)
+    if found and version != provider.version:
+        raise ConfigError(
+            f"{provider.kind} has objects, so its definition is not replaced, and that lacks version "
+            f"{provider.version}; apply the new definition first, or use another cluster"
+        )
+    return {each.head.uid for each in found}
+
+
+async def _warn_of_other_definition(provider: Provider[Any], client: Client) -> None:
+    key = Key("", provider.resource.qualified)
+    installed = await client.get(CRDS, key)
+    wanted = await client.apply(CRDS, key, provider.definition(), force=True, dry_run=True)
+    if wanted.decode()["spec"] != installed.decode()["spec"]:
+        _log.warning(
+            "the installed definition differs from the provider's, and is not replaced because it has objects; "
+            "to check the new one, apply it first or use another cluster",
+            kind=provider.kind,
+        )

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Callable, Collection, Mapping
-from typing import Any, TypeAlias
+from typing import Any, NamedTuple, Self, TypeAlias
 
 import structlog
 
@@ -45,6 +45,24 @@ _SHOWN = 200
 _log = structlog.get_logger(__name__)
 
 
+class Place(NamedTuple):
+    """Where a run works.
+
+    :param temporary: the namespace is created for the run, and removed afterwards.
+    :param suffix: makes the names of the run's objects unique.
+    """
+
+    namespace: str
+    temporary: bool
+    suffix: str
+
+    @classmethod
+    def choose(cls, namespace: str | None, rng: Random) -> Self:
+        """Take an existing namespace, or name a new one."""
+        suffix = "".join(_LETTERS[int(rng.random() * len(_LETTERS))] for _ in range(5))
+        return cls(namespace or f"conformance-{suffix}", not namespace, suffix)
+
+
 @renamed(chance="rng")
 async def check_provider(
     subject: Subject,
@@ -73,6 +91,22 @@ async def check_provider(
     :raises TransportError: the API server cannot be reached.
     :raises RecordingLostError: the watch lost events.
     """
+    place = Place.choose(namespace, rng)
+    return await check_at(place, subject, client, clock=clock, timing=timing, skip=skip, only=only, progress=progress)
+
+
+async def check_at(
+    place: Place,
+    subject: Subject,
+    client: Client,
+    *,
+    clock: Clock,
+    timing: Timing,
+    skip: Collection[str],
+    only: Collection[str] = (),
+    progress: Progress | None = None,
+) -> ConformanceReport:
+    """As :func:`check_provider`, for a caller that has to know the namespace beforehand."""
     known = {rule.id for rule in RULES}
     unknown = {*skip, *only} - known
     if unknown:
@@ -85,12 +119,10 @@ async def check_provider(
         return _not_referable(subject.kind, str(error), clock.monotonic() - begun)
     if not resource.namespaced:
         return _not_referable(subject.kind, f"{resource.kind} is cluster-scoped", clock.monotonic() - begun)
-    suffix = "".join(_LETTERS[int(rng.random() * len(_LETTERS))] for _ in range(5))
-    place = namespace or f"conformance-{suffix}"
-    harness = Harness(subject, client, resource, place, clock=clock, timing=timing, suffix=suffix)
+    harness = Harness(subject, client, resource, place.namespace, clock=clock, timing=timing, suffix=place.suffix)
     try:
         async with asyncio.timeout(timing.total + _CLEAN_UP * 2):
-            results, note = await _in_namespace(harness, excluded, progress, temporary=namespace is None)
+            results, note = await _in_namespace(harness, excluded, progress, temporary=place.temporary)
     except TimeoutError as error:
         raise DeadlineError(f"the run did not end within {timing.total + _CLEAN_UP * 2:g} s") from error
     except ForbiddenError as error:
