@@ -31,7 +31,8 @@ if TYPE_CHECKING:
         find_condition,
         merge_patch,
     )
-    from fivespot.runtime.crd import Cel, Column, CrdVersion, Scale, crd
+    from fivespot.runtime.client import Propagation
+    from fivespot.runtime.crd import Cel, Column, CrdVersion, Scale, crd, list_map
     from fivespot.runtime.errors import TemporaryError
     from fivespot.runtime.models import CustomResource, Embedded, Model, ObjectMeta, Status
     from fivespot.runtime.operator import ReconcileContext, controller_for
@@ -60,6 +61,7 @@ __all__ = [  # noqa: RUF022 - in the order of the reference
     "Column",
     "Scale",
     "Cel",
+    "list_map",
     # Webhooks
     "Webhooks",
     "AdmissionRequest",
@@ -68,6 +70,7 @@ __all__ = [  # noqa: RUF022 - in the order of the reference
     "Object",
     "Selector",
     "Client",
+    "Propagation",
     "connect",
     "merge_patch",
     "find_condition",
@@ -123,6 +126,7 @@ _HOMES = (
     "fivespot.runtime.resources",
     "fivespot.runtime.errors",
     "fivespot.runtime",
+    "fivespot.runtime.client",
     "fivespot.runtime.operator",
     "fivespot.runtime.models",
     "fivespot.runtime.crd",

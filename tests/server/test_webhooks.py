@@ -19,6 +19,7 @@ from fivespot.runtime.errors import ServerError
 from fivespot.runtime.models import CustomResource, Model
 from fivespot.runtime.resources import CONFIG_MAPS, SECRETS, SERVICES, VALIDATING_WEBHOOK_CONFIGURATIONS
 from fivespot.runtime.webhooks import Webhooks, server
+from fivespot.testing.cluster import EmbeddedCluster
 from support.operators import issue_certificate, serving, until
 
 
@@ -447,3 +448,23 @@ async def test_the_port_refuses_what_is_no_review_and_follows_its_certificate(
         renewed = issue_certificate(tmp_path)
         await until(partial(post, renewed, b"{}"))
         assert await post(authority, b"{}") == 0
+
+
+async def test_a_webhook_reads_another_object_through_its_client(client, namespace, here, installed) -> None:
+    webhooks, policy = Webhooks("lookups.example.com"), Key(namespace, "policy")
+
+    @webhooks.mutate(CONFIG_MAPS, V1ConfigMap, configuration=here)
+    async def inherit(config, request) -> None:
+        config.data = (await request.client.get(CONFIG_MAPS, policy)).decode()["data"]
+
+    async def inherited(on):
+        return (await on.apply(CONFIG_MAPS, Key(namespace, "new"), {}, dry_run=True)).decode()["data"]
+
+    await client.apply(CONFIG_MAPS, policy, {"data": {"tier": "gold"}})
+    async with installed(webhooks):
+        assert await until(partial(inherited, client)) == {"tier": "gold"}
+    async with EmbeddedCluster() as cluster:
+        await cluster.namespace(namespace)
+        await cluster.client.apply(CONFIG_MAPS, policy, {"data": {"tier": "tin"}})
+        await cluster.install(webhooks=webhooks)
+        assert await inherited(cluster.client) == {"tier": "tin"}

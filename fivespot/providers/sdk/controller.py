@@ -21,6 +21,7 @@ from fivespot.runtime import (
     not_written_by,
 )
 from fivespot.runtime.clock import LoopClock
+from fivespot.runtime.telemetry.own_code import note_own_code
 from fivespot.runtime.workqueue import Backoff
 
 from .context import Poller
@@ -124,6 +125,7 @@ class _ProviderController(Controller):
         """Return the reconciler, which the first call makes."""
         if self._loaded is None:
             provider, context = self._load(), self._manager_context
+            note_own_code(provider.decide)
             if provider.pauses:
                 self._pauses, self.queue.per_turn = True, _WORKERS_PER_NAMESPACE
             if provider.poller is not None:

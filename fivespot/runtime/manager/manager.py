@@ -16,6 +16,7 @@ from fivespot._deprecated import reordered
 from fivespot.runtime.cache.informer import with_unwatched
 from fivespot.runtime.cancellation import CALLBACK_ERRORS
 from fivespot.runtime.telemetry.logs import LogLimiter, traceback_text
+from fivespot.runtime.telemetry.own_code import note_own_code
 from fivespot.runtime.turn_budget import Pacer
 
 from . import debug
@@ -181,6 +182,7 @@ class Manager:
         :raises RuntimeError: the manager has stopped.
         """
         self._check_not_stopped()
+        note_own_code(factory)
         if self._running:
             self._start_controller(self._build(factory))
         else:

@@ -12,6 +12,7 @@ from fivespot.runtime.objects import Key, Object, Resource, Selector
 from fivespot.runtime.objects.models import Body
 from fivespot.runtime.reconcile import DONE, Controller, Result, not_written_by
 from fivespot.runtime.reconcile.lifespan import AnyLifespan, with_client
+from fivespot.runtime.telemetry.own_code import note_own_code
 
 from .context import ReconcileContext
 from .reports import status_model
@@ -93,6 +94,7 @@ def controller_for(
         raise ValueError(
             f"{where}: selectors maps kinds in owns or reads to a Selector; `when` selects its own objects"
         )
+    note_own_code(reconcile)
     declared = Declared(model, reconcile, finalizer, finalize, when, status_model(model), timeout)
     name = name or resource.kind.lower()
 

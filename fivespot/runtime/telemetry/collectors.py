@@ -4,15 +4,22 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterable
 from dataclasses import dataclass
-from typing import Protocol, Self
+from typing import Final, Protocol, Self
 
 import prometheus_client
+import structlog
 from prometheus_client import CollectorRegistry, ProcessCollector
 from prometheus_client.core import Metric
 from prometheus_client.exposition import choose_encoder
 from prometheus_client.registry import Collector
 
 from .families import MetricFamily, metric_of
+from .logs import traceback_text
+
+_BUILT_IN: Final = ("python_gc_", "python_info")
+"""What prometheus_client registers by itself, besides the metrics of the process."""
+
+_log = structlog.get_logger(__name__)
 
 
 class MetricSource(Protocol):
@@ -38,6 +45,18 @@ def registry_of(source: MetricSource, *, process: bool) -> CollectorRegistry:
     return registry
 
 
+def with_default_registry(collected: list[Metric]) -> list[Metric]:
+    """Add what the program has defined in prometheus_client's default registry, unless its name is taken."""
+    taken = {metric.name for metric in collected}
+    try:
+        defined = list(prometheus_client.REGISTRY.collect())
+    except Exception as error:
+        # Any library may have registered a collector there.
+        _log.error("a collector of the default registry failed", exception=traceback_text(error))
+        return collected
+    return collected + [each for each in defined if each.name not in taken and not each.name.startswith(_BUILT_IN)]
+
+
 @dataclass(frozen=True, slots=True)
 class Scrape:
     """The samples of one instant, which any thread may format."""
@@ -47,9 +66,9 @@ class Scrape:
     content_type: str
 
     @classmethod
-    def of(cls, registry: CollectorRegistry, accept: str) -> Self:
-        """Collect a registry for a scraper with that ``Accept`` header. Must be called on the event loop."""
-        return cls(list(registry.collect()), *choose_encoder(accept))
+    def of(cls, collected: list[Metric], accept: str) -> Self:
+        """Prepare samples for a scraper with that ``Accept`` header."""
+        return cls(collected, *choose_encoder(accept))
 
     @property
     def samples(self) -> int:

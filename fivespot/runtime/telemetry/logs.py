@@ -23,6 +23,7 @@ from fivespot.runtime.clock import SystemClock
 from fivespot.runtime.objects import rfc3339_micro
 
 from .log_output import line_writer
+from .own_code import OWN_INFO, is_shown
 
 LogFormat = Literal["json", "text"]
 
@@ -51,7 +52,8 @@ def configure_logging(
     """Configure structlog for the process, and route the standard library's log records to it.
 
     Fields of every line: ``time`` (RFC 3339, UTC, microseconds), ``level``, ``logger``, ``msg``; then the fields of
-    the record. Exceptions become one ``exception`` field.
+    the record. Exceptions become one ``exception`` field. Of the standard library's records, the program's own are
+    shown from info up, and those of other packages from warning up, unless their logger has a level.
 
     Logging never fails because of the stream, and never waits for its reader: up to 1 MiB of lines wait for one that is
     behind, and further ones are dropped and counted in a line of their own.
@@ -87,8 +89,9 @@ def configure_logging(
     for handler in [handler for handler in root.handlers if isinstance(handler, _Bridge)]:
         root.removeHandler(handler)
     root.addHandler(_Bridge())
-    # Libraries log request bodies and headers below warning.
-    root.setLevel(logging.WARNING)
+    root.setLevel(OWN_INFO)
+    for each in root.handlers:
+        each.addFilter(is_shown)
     if not sys.warnoptions:
         warnings.simplefilter("default")
     logging.captureWarnings(True)

@@ -324,8 +324,11 @@ class Metrics:
         return tuple(self._families.values())
 
     def collect(self) -> list[Metric]:
-        """Collect all samples through :attr:`registry`. Must be called on the event loop."""
-        return list(self.registry.collect())
+        """Collect :attr:`registry`, and with ``process`` the default registry. Must be called on the event loop."""
+        from .collectors import with_default_registry  # noqa: PLC0415 - see `registry`
+
+        collected = list(self.registry.collect())
+        return with_default_registry(collected) if self._process else collected
 
     def render(self) -> bytes:
         """Render the text format synchronously."""
@@ -345,7 +348,7 @@ class Metrics:
     def _scrape(self, accept: str) -> Scrape:
         from .collectors import Scrape  # noqa: PLC0415 - see `registry`
 
-        return Scrape.of(self.registry, accept)
+        return Scrape.of(self.collect(), accept)
 
     def _per_queue(self, field: str) -> Iterable[Reading]:
         return [((name, name), getattr(queue, field)) for name, queue in self._queues.items()]

@@ -10,6 +10,7 @@ from typing import Any, Final, Generic, TypeVar
 
 import msgspec
 
+from fivespot.runtime.client import Client
 from fivespot.runtime.errors import ProtocolError
 from fivespot.runtime.objects import Resource
 from fivespot.runtime.objects.models import encode_json, written
@@ -59,7 +60,7 @@ class AdmissionRequest(Generic[T]):
     :ivar warnings: append texts for the client to show.
     """
 
-    def __init__(self, request: _Request, model: type[T]) -> None:
+    def __init__(self, request: _Request, model: type[T], client: Client | None = None) -> None:
         self.operation = request.operation
         self.name = request.name
         self.subresource = request.sub_resource
@@ -70,6 +71,17 @@ class AdmissionRequest(Generic[T]):
         self.warnings: list[str] = []
         self._request = request
         self._model = model
+        self._client = client
+
+    @property
+    def client(self) -> Client:
+        """Reads other objects from the API server, on every replica, with the rights of the program.
+
+        :raises RuntimeError: ``Webhooks.review`` was called without one.
+        """
+        if self._client is None:
+            raise RuntimeError("this request has no client; pass one to Webhooks.review")
+        return self._client
 
     @cached_property
     def old(self) -> T | None:
@@ -115,13 +127,13 @@ class AdmissionHook:
     configuration: Mapping[str, Any]
     subresource: str = ""
 
-    async def answer(self, body: bytes, seconds: float) -> bytes:
+    async def answer(self, body: bytes, seconds: float, client: Client | None = None) -> bytes:
         """Answer a review.
 
         :raises ValueError: the body is none.
         """
         asked = _decoder.decode(body).request
-        request = AdmissionRequest(asked, self.model)
+        request = AdmissionRequest(asked, self.model, client)
         response: dict[str, Any] = {"uid": asked.uid, "allowed": True}
         try:
             if patch := await self._admit(asked, request, seconds):

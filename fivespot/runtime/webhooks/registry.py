@@ -10,11 +10,13 @@ from typing import TYPE_CHECKING, Any, Final, Literal, TypeAlias, TypeVar
 
 from fivespot.runtime.objects import Key, Resource
 from fivespot.runtime.objects.models import Body
+from fivespot.runtime.telemetry.own_code import note_own_code
 
 from .admission import AdmissionHook, AdmissionRequest
 from .conversion import Conversions
 
 if TYPE_CHECKING:
+    from fivespot.runtime.client import Client
     from fivespot.runtime.manager import Manager
 
 
@@ -113,7 +115,7 @@ class Webhooks:
             try:
                 await serve(
                     [*self._admission, self._conversions.path],
-                    self.review,
+                    partial(self.review, client=manager.context.ungated_client),
                     address=address,
                     port=port,
                     cert_dir=cert_dir,
@@ -134,15 +136,19 @@ class Webhooks:
         manager.add_runnable(f"webhooks {self.name}", run)
         manager.health.add_readiness(f"webhooks {self.name}", lambda: "" if self.port else "not listening")
 
-    async def review(self, path: str, body: bytes) -> bytes:
+    async def review(self, path: str, body: bytes, *, client: Client | None = None) -> bytes:
         """Answer the JSON of a review that was sent to a path.
 
+        :param client: becomes ``request.client`` of an admission function.
         :raises ValueError: nothing is served there, or the body is no review.
         """
-        hook = self._conversions if path == self._conversions.path else self._admission.get(path)
+        seconds = self._timeout * _OWN_SHARE
+        if path == self._conversions.path:
+            return await self._conversions.answer(body, seconds)
+        hook = self._admission.get(path)
         if hook is None:
             raise ValueError(f"no webhook has the path {path}")
-        return await hook.answer(body, self._timeout * _OWN_SHARE)
+        return await hook.answer(body, seconds, client)
 
     def configurations(self, at: Key | str, *, ca_bundle: bytes = b"") -> list[dict[str, Any]]:
         """Build the MutatingWebhookConfiguration and the ValidatingWebhookConfiguration, each if it has a function.
@@ -181,6 +187,7 @@ class Webhooks:
             path += f"-{subresource}"
         if path in self._admission:
             raise ValueError(f"{resource} has a function to {verb} it already; call the second from the first")
+        note_own_code(function)
         self._admission[path] = AdmissionHook(
             path, verb == "mutate", resource, model, function, operations, configuration, subresource
         )

@@ -16,6 +16,7 @@ import structlog
 from hypothesis import given
 from hypothesis import strategies as st
 
+from fivespot.operator import controller_for
 from fivespot.runtime.clock import SystemClock
 from fivespot.runtime.objects import Key
 from fivespot.runtime.reconcile import Controller, Result
@@ -28,6 +29,7 @@ from fivespot.runtime.telemetry.logs import (
     render_text,
 )
 from fivespot.testing.virtual_time import run_virtual
+from support.notes import NOTES, Note
 
 AT = datetime(2026, 3, 1, 12, 0, 0, 250_000, tzinfo=UTC)
 
@@ -213,3 +215,28 @@ class Leaky:
     async def reconcile(self, key: Key) -> Result:
         headers = {"Authorization": "Bearer " + "TERCES"[::-1].lower()}
         raise RuntimeError("bug" if headers else "")
+
+
+@pytest.mark.parametrize(
+    ("file", "level", "shown"),
+    [
+        ("/app/main.py", logging.NOTSET, True),
+        ("/opt/lib/site-packages/bakery/ovens.py", logging.NOTSET, True),
+        ("/opt/lib/site-packages/httpx/client.py", logging.NOTSET, False),
+        ("/opt/lib/site-packages/httpx/client.py", logging.INFO, True),
+        (asyncio.__file__, logging.NOTSET, False),
+    ],
+    ids=["a script", "the installed program", "a library", "a library on request", "the standard library"],
+)
+def test_info_records_are_shown_if_they_are_the_programs_own(file, level, shown) -> None:
+    def reconcile(note, context):
+        pass
+
+    reconcile.__module__ = "bakery.controller"
+    controller_for(NOTES, Note, reconcile)
+    stream = start()
+    logger = logging.getLogger("any name")
+    logger.setLevel(level)
+    assert logger.isEnabledFor(logging.INFO)
+    logger.handle(logger.makeRecord(logger.name, logging.INFO, file, 1, "%d loaves", (3,), None))
+    assert [(each["level"], each["msg"]) for each in records(stream)] == [("info", "3 loaves")] * shown

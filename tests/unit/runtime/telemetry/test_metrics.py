@@ -7,6 +7,7 @@ import time
 from types import SimpleNamespace
 from typing import Any
 
+import prometheus_client
 import pytest
 
 from fivespot.runtime.clock import InlineOffload
@@ -200,3 +201,23 @@ def test_memory_and_cpu_time_are_those_of_the_process() -> None:
             ballast[offset] = 1
         assert (registry.get_sample_value("process_resident_memory_bytes") or 0) - before > len(ballast) / 4
     assert registry.get_sample_value("process_cpu_seconds_total") == pytest.approx(time.process_time(), rel=0.2, abs=1)
+
+
+@pytest.mark.parametrize("in_both", [False, True])
+def test_a_metric_of_the_default_registry_is_served_once(request, in_both) -> None:
+    loaves, metrics = prometheus_client.Counter("bakery_loaves", "Loaves."), Metrics()
+    request.addfinalizer(lambda: prometheus_client.REGISTRY.unregister(loaves))
+    if in_both:
+        metrics.registry.register(loaves)
+    loaves.inc(3)
+    lines = metrics.render().decode().splitlines()
+    assert "bakery_loaves_total 3.0" in lines
+    assert len(lines) == len(set(lines))
+
+
+def test_a_broken_collector_of_the_default_registry_hides_none_of_ours(request) -> None:
+    broken, metrics = prometheus_client.Gauge("bakery_heat", "Heat."), Metrics()
+    request.addfinalizer(lambda: prometheus_client.REGISTRY.unregister(broken))
+    broken.set_function(lambda: 1 / 0)
+    metrics.requests("get", 200)
+    assert b"rest_client_requests_total" in metrics.render()
