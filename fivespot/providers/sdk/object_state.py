@@ -8,13 +8,12 @@ from typing import Final
 
 from fivespot.runtime.status_writer import StatusRecord
 
-from .decider import DecisionFailure, PreparedSpec
+from .decider import PreparedSpec
 from .verdict import Verdict
 
 DECISION_SECONDS: Final = 60.0
 """Seconds for which a decision serves later runs, such as those that a write by somebody else causes."""
-_UNPREPARED: Final = PreparedSpec("", 0, failure=DecisionFailure("", "the spec has not been read yet"))
-"""With a failure, so that a batch does not decide for an object that was created again while the batch waited."""
+_UNPREPARED: Final = PreparedSpec("", 0)
 
 
 @dataclass(frozen=True, slots=True)

@@ -29,7 +29,6 @@ from .context import Context, NoDependencies
 from .decider import Decider, DecisionFailure, PreparedSpec, failure_of
 from .definition import Provider
 from .dependencies import Dependencies
-from .due_batch import DueBatch
 from .object_state import Decision, ObjectState
 from .override_spec import read_records
 from .overrides import OverrideOutcome, apply_overrides
@@ -92,8 +91,6 @@ class ProviderReconciler(Generic[Spec]):
         self._decider = Decider(provider, wake)
         self._reporter = ScheduleReporter(provider, get, context)
         self._states = states
-        # Decisions that wait for answers or read other objects cannot be made in a batch.
-        self._due = DueBatch(context.clock, self._decide_due, self._spend) if provider.pure else None
         self._budget = TurnBudget(context.clock.monotonic, _TURN_BYTES)
 
     async def reconcile(self, key: Key) -> Result:
@@ -136,8 +133,6 @@ class ProviderReconciler(Generic[Spec]):
         verdict = outcome.verdict
         if not await self._reporter.decided(obj, state, status, verdict, outcome, now, base):
             return Result(requeue_after=self._delays.after_outdated_write())
-        if self._due is not None and isinstance(base, Verdict):
-            self._due.add(key, base.until)
         return Result(
             requeue_after=self._delays.after_verdict(state, verdict, outcome, base),
             phase="Active" if verdict.active else "Inactive",
@@ -162,11 +157,6 @@ class ProviderReconciler(Generic[Spec]):
         found.failures, found.failing, found.looked_ahead = 0, None, None
         return found
 
-    async def _spend(self, key: Key) -> None:
-        """Wait for a turn of the loop in which there is room for a decision."""
-        state = self._states.get(key)
-        await self._budget.spend(state.size if state is not None else 0)
-
     async def _base(
         self, key: Key, state: ObjectState, status: Mapping[str, Any], now: datetime
     ) -> tuple[Verdict | DecisionFailure, datetime]:
@@ -175,14 +165,12 @@ class ProviderReconciler(Generic[Spec]):
             failure = replace(failure_of("the lifespan", error), doubt=NOTHING_KNOWN)
             state.failed((failure.reason, failure.ready), self._clock.monotonic())
             return failure, now
-        if self._due is not None:
-            await self._due.decide_due(now)
-            decision, now = state.decision, self._clock.now()
-            if decision is not None and decision.applies(state.prepared, now):
-                state.decided(decision.verdict.active, decision.at)
-                # Overrides start and end in between, and are evaluated now.
-                return decision.verdict, now if state.prepared.overrides else decision.at
-        await self._spend(key)
+        decision = state.decision
+        if decision is not None and decision.applies(state.prepared, now):
+            state.decided(decision.verdict.active, decision.at)
+            # Overrides start and end in between, and are evaluated now.
+            return decision.verdict, now if state.prepared.overrides else decision.at
+        await self._budget.spend(state.size)
         now = self._clock.now()
         context = self._context(key, state, status)
         with work_slice():
@@ -209,21 +197,9 @@ class ProviderReconciler(Generic[Spec]):
                 )
         else:
             state.decided(found.active, context.since if context.since and context.active is found.active else now)
-            if self._due is not None:
+            if self._provider.pure:
                 state.decision = Decision(state.prepared, now, found)
         return found, now
-
-    def _decide_due(self, key: Key, now: datetime) -> None:
-        state = self._states.get(key)
-        if state is not None and state.prepared.failure is None:
-            try:
-                with work_slice():
-                    found = self._decider.decide_now(state.prepared, now, _NO_CONTEXT)
-            except SliceOver:
-                # Its own run continues.
-                self._budget.exhaust()
-                return
-            state.decision = Decision(state.prepared, now, found) if isinstance(found, Verdict) else None
 
     def _override(
         self, state: ObjectState, status: Mapping[str, Any], found: Verdict | DecisionFailure, now: datetime
@@ -265,8 +241,6 @@ class ProviderReconciler(Generic[Spec]):
 
     def forget(self, key: Key) -> None:
         """Remove what is kept of an object outside its record."""
-        if self._due is not None:
-            self._due.forget(key)
         if self._dependencies is not None:
             self._dependencies.forget(key)
         self._reporter.forget(key)

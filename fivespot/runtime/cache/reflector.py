@@ -256,7 +256,7 @@ class Reflector:
                         return await self._over(WatchEnd.GARBAGE, error)
                 elif kind != "DELETED" or not self._is_own_deletion(event.meta):
                     try:
-                        head = store.echoed(event.meta) or event.head(annotations)
+                        head = event.head(annotations)
                     except UndecodableObjectError as error:
                         self._take_undecodable(event, error)
                     else:

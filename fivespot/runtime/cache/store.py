@@ -21,7 +21,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import NamedTuple
 
-from fivespot.runtime.objects import Change, ChangeType, Head, Key, Object, WireMeta, Write, same_function
+from fivespot.runtime.objects import Change, ChangeType, Head, Key, Object, Write, same_function
 
 from .index import IndexFunction, Report, StoreIndex
 from .staged_list import Staging, Swap
@@ -146,15 +146,6 @@ class Store:
         return [objects[key] for key in self._indexes[name].keys(value, objects)]
 
     # The watch
-
-    def echoed(self, meta: WireMeta | None) -> Head | None:
-        """Return the head that is held already if an event is the echo of a write of this process."""
-        if not self._own or meta is None:
-            return None
-        held = self._objects.get(Key(meta.namespace, meta.name))
-        if held is not None and held.head.uid == meta.uid and str(held.head.version) == meta.resource_version:
-            return held.head
-        return None
 
     def admit(self, head: Head) -> Key | None:
         """Return the key of an ADDED or MODIFIED event if its state is new, for :meth:`put`; None if it is outdated.

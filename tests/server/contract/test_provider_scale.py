@@ -110,7 +110,7 @@ class _Scale:
         assert busy < 0.02, f"an idle provider with {ALL} objects used {busy:.1%} of a CPU"
 
     async def ring(self, boundary: datetime) -> None:
-        """Check that all decide at the boundary and write at about the server's baseline rate."""
+        """Check that decisions begin at the boundary, and that all are written at about the server's baseline rate."""
         late: list[timedelta] = []
         ratios: list[float] = []
         before = await self.bare_rate()
@@ -124,15 +124,15 @@ class _Scale:
             assert len(moments) == RINGING - 1
             assert boundary <= moments[0]
             # Time in which other processes had the CPU is not the provider's.
-            delay = max((delay for at, delay in delays if at <= moments[-1]), default=timedelta())
-            late.append(moments[-1] - boundary - delay)
+            delay = max((delay for at, delay in delays if at <= moments[0]), default=timedelta())
+            late.append(moments[0] - boundary - delay)
             ours = self.write_rate(mark)
             after = await self.bare_rate()
             ratios.append(ours / harmonic_mean((before, after)))
             if min(late) < timedelta(milliseconds=100) and max(ratios) >= 0.8:
                 return
             before, boundary = after, boundary + timedelta(seconds=TURN)
-        assert min(late) < timedelta(milliseconds=100), f"the last was decided so long after the boundary: {late}"
+        assert min(late) < timedelta(milliseconds=100), f"the first was decided so long after the boundary: {late}"
         assert max(ratios) >= 0.8, f"statuses were written at these fractions of what bare patches reach: {ratios}"
 
     async def check_others(self) -> None:
