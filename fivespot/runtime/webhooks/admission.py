@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import base64
 from collections.abc import Callable, Mapping, Sequence
+from contextvars import ContextVar
 from dataclasses import dataclass
 from functools import cached_property
 from typing import Any, Final, Generic, TypeVar
@@ -22,6 +23,9 @@ from .patches import operations
 T = TypeVar("T")
 
 _NULL: Final = msgspec.Raw(b"null")
+
+review_client: ContextVar[Client | None] = ContextVar("review_client", default=None)
+"""No argument of ``Webhooks.review``, because programs wrap and override that method."""
 
 
 class _User(msgspec.Struct, frozen=True):
@@ -60,7 +64,7 @@ class AdmissionRequest(Generic[T]):
     :ivar warnings: append texts for the client to show.
     """
 
-    def __init__(self, request: _Request, model: type[T], client: Client | None = None) -> None:
+    def __init__(self, request: _Request, model: type[T]) -> None:
         self.operation = request.operation
         self.name = request.name
         self.subresource = request.sub_resource
@@ -71,17 +75,16 @@ class AdmissionRequest(Generic[T]):
         self.warnings: list[str] = []
         self._request = request
         self._model = model
-        self._client = client
 
     @property
     def client(self) -> Client:
         """Reads other objects from the API server, on every replica, with the rights of the program.
 
-        :raises RuntimeError: ``Webhooks.review`` was called without one.
+        :raises RuntimeError: the review came neither through ``Webhooks.serve`` nor from a cluster in memory.
         """
-        if self._client is None:
-            raise RuntimeError("this request has no client; pass one to Webhooks.review")
-        return self._client
+        if (client := review_client.get()) is None:
+            raise RuntimeError("this review has no client; in a test, send it through cluster.install(webhooks=...)")
+        return client
 
     @cached_property
     def old(self) -> T | None:
@@ -127,13 +130,13 @@ class AdmissionHook:
     configuration: Mapping[str, Any]
     subresource: str = ""
 
-    async def answer(self, body: bytes, seconds: float, client: Client | None = None) -> bytes:
+    async def answer(self, body: bytes, seconds: float) -> bytes:
         """Answer a review.
 
         :raises ValueError: the body is none.
         """
         asked = _decoder.decode(body).request
-        request = AdmissionRequest(asked, self.model, client)
+        request = AdmissionRequest(asked, self.model)
         response: dict[str, Any] = {"uid": asked.uid, "allowed": True}
         try:
             if patch := await self._admit(asked, request, seconds):

@@ -12,7 +12,7 @@ from fivespot.runtime.objects import Key, Resource
 from fivespot.runtime.objects.models import Body
 from fivespot.runtime.telemetry.own_code import note_own_code
 
-from .admission import AdmissionHook, AdmissionRequest
+from .admission import AdmissionHook, AdmissionRequest, review_client
 from .conversion import Conversions
 
 if TYPE_CHECKING:
@@ -115,7 +115,7 @@ class Webhooks:
             try:
                 await serve(
                     [*self._admission, self._conversions.path],
-                    partial(self.review, client=manager.context.ungated_client),
+                    partial(self._review_with, manager.context.ungated_client),
                     address=address,
                     port=port,
                     cert_dir=cert_dir,
@@ -136,19 +136,15 @@ class Webhooks:
         manager.add_runnable(f"webhooks {self.name}", run)
         manager.health.add_readiness(f"webhooks {self.name}", lambda: "" if self.port else "not listening")
 
-    async def review(self, path: str, body: bytes, *, client: Client | None = None) -> bytes:
+    async def review(self, path: str, body: bytes) -> bytes:
         """Answer the JSON of a review that was sent to a path.
 
-        :param client: becomes ``request.client`` of an admission function.
         :raises ValueError: nothing is served there, or the body is no review.
         """
-        seconds = self._timeout * _OWN_SHARE
-        if path == self._conversions.path:
-            return await self._conversions.answer(body, seconds)
-        hook = self._admission.get(path)
+        hook = self._conversions if path == self._conversions.path else self._admission.get(path)
         if hook is None:
             raise ValueError(f"no webhook has the path {path}")
-        return await hook.answer(body, seconds, client)
+        return await hook.answer(body, self._timeout * _OWN_SHARE)
 
     def configurations(self, at: Key | str, *, ca_bundle: bytes = b"") -> list[dict[str, Any]]:
         """Build the MutatingWebhookConfiguration and the ValidatingWebhookConfiguration, each if it has a function.
@@ -168,6 +164,10 @@ class Webhooks:
         """Build ``conversion`` for ``crd()``, with the parameters of :meth:`configurations`."""
         client = _client_config(at, self._conversions.path, ca_bundle)
         return {"strategy": "Webhook", "webhook": {"conversionReviewVersions": ["v1"], "clientConfig": client}}
+
+    async def _review_with(self, client: Client, path: str, body: bytes) -> bytes:
+        review_client.set(client)
+        return await self.review(path, body)
 
     def _add(
         self,

@@ -194,7 +194,7 @@ class EmbeddedCluster:
         self, webhooks: Webhooks, definitions: Sequence[Mapping[str, Any]]
     ) -> tuple[Mapping[str, Any], ...]:
         service = Key("default", webhooks.name.replace(".", "-"))
-        self.server.services[service] = partial(webhooks.review, client=self.client)
+        self.server.services[service] = partial(webhooks._review_with, self.client)
         resources = {each.kind: each for each in (MUTATING_WEBHOOK_CONFIGURATIONS, VALIDATING_WEBHOOK_CONFIGURATIONS)}
         for configuration in webhooks.configurations(service):
             await self.client.create(resources[configuration["kind"]], configuration)
