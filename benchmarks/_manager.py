@@ -17,6 +17,7 @@ from dataclasses import dataclass
 from pathlib import Path
 from urllib.parse import urlsplit
 
+from ._cpu_limit import cpu_limit
 from ._process import PATIENCE, MeasuredProcess
 from ._report import REPOSITORY
 
@@ -118,16 +119,20 @@ def pod(build: Build, account: Account) -> Iterator[tuple[Path, dict[str, str]]]
 
 
 @contextlib.contextmanager
-def running(build: Build, account: Account, *arguments: str) -> Iterator[MeasuredManager]:
-    """Run ``fivespot manager`` as in a pod, and enter once it is ready."""
+def running(build: Build, account: Account, *arguments: str, start_millicores: int = 0) -> Iterator[MeasuredManager]:
+    """Run ``fivespot manager`` as in a pod, and enter once it is ready.
+
+    :param start_millicores: a CPU limit until then.
+    """
     with pod(build, account) as (folder, environ):
         command = [build.python, "-m", "benchmarks._pod", str(folder), "manager", "--bind-address=127.0.0.1"]
         command += ["--metrics-port=0", "--health-port=0", *arguments]
         log = folder / "log"
         with log.open("wb") as out, subprocess.Popen(command, cwd=build.checkout, stderr=out, env=environ) as process:
             try:
-                manager = MeasuredManager(process, log)
-                manager.logged('"msg":"ready"')
+                with cpu_limit(process.pid, start_millicores) if start_millicores else contextlib.nullcontext():
+                    manager = MeasuredManager(process, log)
+                    manager.logged('"msg":"ready"')
                 yield manager
             finally:
                 process.terminate()

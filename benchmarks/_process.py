@@ -43,6 +43,7 @@ class MeasuredProcess:
 
     def __init__(self, process: subprocess.Popen[bytes], log: Path) -> None:
         self._process = process
+        self.pid = process.pid
         self.log = log
 
     @property

@@ -15,20 +15,20 @@ from ._report import Row, parser, progress, report
 from ._scenes import NAMESPACES
 from ._server import RENEWALS, send, serving_tls
 
-_FLAGS = ("--controllers=scheduledmachine", "--enable-leader-election")
+FLAGS = ("--controllers=scheduledmachine", "--enable-leader-election")
 
 
 def measure(build: Build, count: int) -> Iterator[Row]:
     """Yield a row for the start, and one for each flip."""
     with (
         serving_tls("fleet", count) as account,
-        running(build, account, *_FLAGS) as manager,
+        running(build, account, *FLAGS) as manager,
     ):
         before = 0.0
         for step, phase in (("start", "Active"), ("off", "Inactive"), ("on", "Active")):
             progress(f"{build}: {step}")
             if step != "start":
-                _set_schedules(account, count, active=step == "on")
+                set_schedules(account, count, active=step == "on")
             cpu = manager.settle(phase, count) - before
             before = manager.cpu
             gaps = send(account, "GET", RENEWALS)
@@ -46,12 +46,13 @@ def measure(build: Build, count: int) -> Iterator[Row]:
 def measure_with_history(build: Build, count: int) -> Row:
     """Return the row of a start with machines that have been lent every night for over a year."""
     progress(step := f"{build}: start with full histories")
-    with serving_tls("old fleet", count) as account, running(build, account, *_FLAGS) as manager:
+    with serving_tls("old fleet", count) as account, running(build, account, *FLAGS) as manager:
         cpu = manager.settle("Active", count)
         return {"step": step, "CPU s": cpu, "MiB": manager.memory(), "peak MiB": manager.memory("VmHWM")}
 
 
-def _set_schedules(account: Account, count: int, *, active: bool) -> None:
+def set_schedules(account: Account, count: int, *, active: bool) -> None:
+    """Give the schedules of so many machines a verdict."""
     for number in range(min(count, NAMESPACES)):
         path = f"/apis/{names.PROVIDER_GROUP}/v1alpha1/namespaces/team-{number}/playeds/s-{number:05}/status"
         send(account, "PATCH", path, {"status": {"active": active}})

@@ -63,7 +63,7 @@ imagePullSecrets: []
 # One replica leads, and the others stand by with warm caches.
 replicas: 2
 
-# There is no CPU limit, because a throttled leader can lose its Lease.
+# There is no CPU limit, because it would delay hand-backs.
 resources:
   requests:
     cpu: 100m

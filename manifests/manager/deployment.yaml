@@ -91,7 +91,7 @@ spec:
             requests:
               cpu: 100m
               memory: 128Mi
-            # There is no CPU limit, because a throttled leader can lose its Lease.
+            # There is no CPU limit, because it would delay hand-backs.
             limits:
               memory: 512Mi
           securityContext:

@@ -76,6 +76,7 @@ _ALONE: Final[Lane] = (
     Step("bench", "sets"),
     Step("bench", "footprint", on_image_python=True),
     Step("bench", "fleet", on_image_python=True),
+    Step("bench", "starved", on_image_python=True),
     Step("bench", "machines", "--flips 0 --cycles 1", on_image_python=True),
     Step("bench", "plugin", "--starts 3"),
     Step("bench", "growth", "--repeat 3"),
