@@ -168,8 +168,7 @@ class ProviderReconciler(Generic[Spec]):
         decision = state.decision
         if decision is not None and decision.applies(state.prepared, now):
             state.decided(decision.verdict.active, decision.at)
-            # Overrides start and end in between, and are evaluated now.
-            return decision.verdict, now if state.prepared.overrides else decision.at
+            return decision.verdict, now
         await self._budget.spend(state.size)
         now = self._clock.now()
         context = self._context(key, state, status)

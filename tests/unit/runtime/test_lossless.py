@@ -73,7 +73,7 @@ async def test_the_returned_status_leaves_them_alone(cluster) -> None:
 
     async def status():
         found = (await cluster.client.get(NOTES, A)).decode()["status"]
-        return "conditions" in found and found
+        return "observedGeneration" in found and found
 
     await cluster.client.patch(NOTES, A, merge_patch({"status": {"readers": 2, "length": 1}}), subresource="status")
     async with cluster.manager(controller_for(NOTES, Note, reconcile), strict=True):

@@ -266,7 +266,7 @@ async def test_a_steady_provider_wakes_up_seldom_and_writes_nothing(
         assert 20 <= _runs(context.metrics, "bell") - before <= 20 * 4
 
 
-async def test_many_of_one_instant_are_decided_before_the_first_of_them_is_written(stage: Stage) -> None:
+async def test_many_of_one_instant_are_each_decided_and_written_once(stage: Stage) -> None:
     decided: list[float] = []
     slow = 0.5
 
@@ -289,10 +289,9 @@ async def test_many_of_one_instant_are_decided_before_the_first_of_them_is_writt
         stage.request = slowly  # type: ignore[method-assign]
         await asyncio.sleep(3600 - 1 + 60)
         assert len(decided) == 200
-        assert max(decided) - min(decided) < 0.1
         flips = [moment for moment, change in stage.writes if change["active"]]
         assert len(flips) == 200
-        assert max(flips) - min(flips) > slow, "writes take turns"
+        assert slow < max(flips) - min(flips) < 10 * slow, "writes take turns, many at a time"
         # Events waited until the statuses were written.
         assert sorted(stage.told()) == sorted(["Rang", "Heard"] * 200)
 

@@ -40,7 +40,7 @@ class Ran:
         self.subject: Subject | None = None
         self.options: dict[str, Any] = {}
 
-    async def __call__(self, subject: Subject, client: None, **options: Any) -> ConformanceReport:
+    async def __call__(self, place: object, subject: Subject, client: None, **options: Any) -> ConformanceReport:
         self.subject, self.options = subject, options
         return ConformanceReport(subject.kind, [Found(rule, self.outcome, "seen") for rule in RULES], 1.0)
 
@@ -53,7 +53,7 @@ def invoke(
 
     ran = Ran(outcome)
     monkeypatch.setattr("fivespot.cli.conformance.connect", connect)
-    monkeypatch.setattr("fivespot.cli.conformance.check_provider", ran)
+    monkeypatch.setattr("fivespot.cli.conformance.check_at", ran)
     monkeypatch.setattr("fivespot.cli.conformance.configure_logging", lambda *_: None)
     monkeypatch.setattr("structlog.configure", lambda **_: None)
     return ran, CliRunner().invoke(cli, ["conformance", *arguments])
