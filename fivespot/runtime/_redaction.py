@@ -38,14 +38,20 @@ _AUTHORIZATION: Final = re.compile(r"\b(Bearer|Basic) (?![a-z]+[.,]?(?:\s|$))[\w
 _PYDANTIC_INPUT: Final = re.compile(r"(?<=input_value=).{1,200}?(?=, input_type=)")
 
 _SETTING_KEY: Final = re.compile(
-    r"(host|server|addr|address|endpoint|ur[il]|domain|port|user|login|mail|name|namespace|database|[-_.]db|schema"
-    r"|bucket|region|zone|project|scheme|protocol|mode|type|provider|driver|engine|version|env|environment)$",
+    r"(host|server|addr|address|endpoint|ur[il]|domain|port|user|login|mail|name|namespace|database|db|schema"
+    r"|bucket|region|zone|project|scheme|protocol|mode|type|provider|driver|engine|version|env|environment)s?$",
     re.IGNORECASE,
 )
 _SETTING_VALUE: Final = re.compile(r"(?:\w+://|[\w.+-]+@)?[\w.-]{1,253}(?::\d{1,5})?/?")
 """A name, a mail address, or a host with its scheme and port."""
-_GENERATED: Final = re.compile(r"[^\W_]{20}|[0-9a-fA-F-]{32}")
-"""Some services take a token in place of the user's name."""
+_GENERATED: Final = re.compile(
+    r"""[^\W_]{20} | [0-9a-fA-F-]{32}          # a long token, or a UUID
+    | ^(?=.*[a-z][A-Z])(?=.*(\d|[A-Z]{2}))     # cases that are mixed as in no name
+    | ^[^.]*\d[A-Za-z]+\d[^.]*$               # digits among letters, except in a host's name""",
+    re.VERBOSE,
+)
+"""A password may be stored under the name of its user, and some services take a token as that name."""
+_PASSWORD_KEY: Final = re.compile(r"pass|pw|pin$|secret|token", re.IGNORECASE)
 _WORD: Final = re.compile(r"[A-Za-z][a-z]{1,11}|\d{1,5}")
 
 
@@ -149,10 +155,10 @@ def _credential_spellings(key: str, value: bytes) -> Iterable[_Spelling]:
     """Return the spellings of a value, unless both its key and its form show that it is a setting, such as a host."""
     text = value.strip().decode(errors="replace")
     ordinary = False
-    if not CREDENTIAL_NAME.search(key):
+    if not _PASSWORD_KEY.search(key):
         if _SETTING_KEY.search(key) and _SETTING_VALUE.fullmatch(text) and not _GENERATED.search(text):
             return ()
-        ordinary = _WORD.fullmatch(text) is not None
+        ordinary = _WORD.fullmatch(text) is not None and not CREDENTIAL_NAME.search(key)
     return (_Spelling(each, ordinary) for each in _spellings(value) if len(each) >= _SHORTEST)
 
 

@@ -16,10 +16,13 @@ _QUERY_WITHOUT_NAME: Final = re.compile(r"""(://[^\s"?]{1,2048}\?)([\w.%~+/-]++=
 
 _ORIGIN: Final = r"""(?:http|webcal|ws)s?://[^\s"'/?]{1,300}"""
 _PATH: Final = re.compile(rf'({_ORIGIN}/)([^\s"?]{{4,}})', re.IGNORECASE)
-# As aiohttp, httpx, requests, urllib3 and Google's client name the URL of a request that has failed.
+# As aiohttp, httpx, requests, urllib3, http.client and Google's client name the URL of a request that has failed.
 _REQUESTED_PATH: Final = re.compile(
-    rf"""(\b(?:url|to host|requesting)[=: ('"\\]{{1,4}}(?:{_ORIGIN})?/)([^\s"?]{{4,}})""", re.IGNORECASE
+    rf"""((?:\burl|to host|requesting|adapters were found for|control characters\.|\)':)[=: ('"\\]{{1,4}}"""
+    rf"""(?:{_ORIGIN}|[\w-]+\.[\w.:-]+)?/)([^\s"?]{{4,}})""",
+    re.IGNORECASE,
 )
+_NUMBERED_PAGE: Final = re.compile(r"/\d{1,6}\b")
 _PLAIN_PIECE: Final = re.compile(r"[A-Za-z]?[a-z]{0,14}|\d{1,3}|k[038]s|v\d+((alpha|beta)\d)?")
 
 
@@ -64,4 +67,5 @@ def _hide_unless_plain(url: re.Match[str]) -> str:
 
 
 def _is_plain(path: str) -> bool:
+    path = _NUMBERED_PAGE.sub("", path)
     return all(_PLAIN_PIECE.fullmatch(piece) for piece in re.split(r"[\W_]", path))

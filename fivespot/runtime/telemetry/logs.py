@@ -90,8 +90,7 @@ def configure_logging(
         root.removeHandler(handler)
     root.addHandler(_Bridge())
     root.setLevel(OWN_INFO)
-    for each in root.handlers:
-        each.addFilter(is_shown)
+    _filter_root_handlers()
     if not sys.warnoptions:
         warnings.simplefilter("default")
     logging.captureWarnings(True)
@@ -277,8 +276,18 @@ class _Lines:
     debug = info = warning = warn = error = critical = fatal = exception = log = msg
 
 
+def _filter_root_handlers() -> None:
+    for handler in logging.getLogger().handlers:
+        handler.addFilter(is_shown)
+
+
 class _Bridge(logging.Handler):
     """Forwards records of the standard library to structlog."""
+
+    def handle(self, record: logging.LogRecord) -> bool:
+        # A handler that the program has added since comes after this one, and must not get libraries' records either.
+        _filter_root_handlers()
+        return super().handle(record)
 
     def emit(self, record: logging.LogRecord) -> None:
         logger = structlog.get_logger(record.name)

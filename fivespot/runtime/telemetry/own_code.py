@@ -12,10 +12,14 @@ from functools import partial
 from pathlib import PurePath
 from typing import Final
 
+import structlog
+
 OWN_INFO: Final = logging.INFO - 1
 """The root logger's level. It lets info records be made, and differs from any level that a program sets itself."""
 
-_INSTALLED_PACKAGE: Final = re.compile(r"[/\\](?:site|dist)-packages[/\\](\w+)")
+_DEPENDENCIES: Final = re.escape(str(PurePath(structlog.__file__).parents[1]))
+"""The folder may have any name, as after ``pip install --target``."""
+_INSTALLED_PACKAGE: Final = re.compile(rf"(?:(?:site|dist)-packages|^{_DEPENDENCIES}(?=.\w+[/\\]))[/\\](\w+)")
 _STANDARD_LIBRARY: Final = PurePath(logging.__file__).parents[1]
 
 _own_packages: Final[set[str]] = set()

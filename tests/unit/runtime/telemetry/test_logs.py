@@ -235,8 +235,11 @@ def test_info_records_are_shown_if_they_are_the_programs_own(file, level, shown)
     reconcile.__module__ = "bakery.controller"
     controller_for(NOTES, Note, reconcile)
     stream = start()
+    added_later = io.StringIO()
+    logging.getLogger().addHandler(logging.StreamHandler(added_later))
     logger = logging.getLogger("any name")
     logger.setLevel(level)
     assert logger.isEnabledFor(logging.INFO)
     logger.handle(logger.makeRecord(logger.name, logging.INFO, file, 1, "%d loaves", (3,), None))
     assert [(each["level"], each["msg"]) for each in records(stream)] == [("info", "3 loaves")] * shown
+    assert bool(added_later.getvalue()) == shown
