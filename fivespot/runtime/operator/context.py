@@ -10,7 +10,7 @@ from typing import Any, Final, Literal, NoReturn
 from fivespot.runtime._explain import MisuseError
 from fivespot.runtime._redaction import names_only
 from fivespot.runtime.cache import Informer
-from fivespot.runtime.errors import ConflictError, StaleReadError
+from fivespot.runtime.errors import AlreadyExistsError, ConflictError, ForbiddenError, StaleReadError
 from fivespot.runtime.objects import EVERYTHING, In, Key, Object, Resource, merge_patch, owner_reference
 from fivespot.runtime.objects.models import Body, encode_json, fields_of, with_metadata
 from fivespot.runtime.reconcile.dependency_index import Dependency
@@ -47,6 +47,7 @@ class ReconcileContext:
         self._wanted: set[tuple[Resource, Key]] = set()
         self._read: set[tuple[Resource, Key]] = set()
         self._not_found: set[tuple[Resource, Key]] = set()
+        self._listed: set[Resource] = set()
         self._outdated: StaleReadError | None = None
         self._warnings: dict[Topic, str] = {}
         self._removed: set[str] = set()
@@ -72,6 +73,7 @@ class ReconcileContext:
         """Return the objects of a kind in ``reads`` or ``owns`` that have these labels, in one namespace or in all."""
         informer = self._informer(resource, self._shared.readable, "reads")
         namespace = namespace if resource.namespaced else ""
+        self._listed.add(resource)
         wanted = (labels or {}).items()
         key, index = (Key(*min(wanted)), BY_LABEL) if wanted else (Key(namespace, ""), BY_NAMESPACE)
         self._shared.dependencies.add(self.key, Dependency(resource.group_kind, key, index))
@@ -80,6 +82,7 @@ class ReconcileContext:
     def owned(self, resource: Resource) -> builtins.list[Object]:
         """Return the objects of a kind in ``owns`` that this object controls."""
         found = self._informer(resource, self._shared.owned, "owns").by_index(BY_CONTROLLER, self.object.head.uid)
+        self._listed.add(resource)
         # Anybody can write an owner reference, but Kubernetes honours none from another namespace.
         return [obj for obj in found if self.key.namespace in {"", obj.head.namespace}]
 
@@ -87,7 +90,15 @@ class ReconcileContext:
         """Create an object that this one controls. Name and namespace are this object's unless the body has its own."""
         key, child = self._child(resource, body)
         self._wanted.add((resource, key))  # also if it exists already
-        created = await self.client.create(resource, child)
+        try:
+            created = await self.client.create(resource, child)
+        except ForbiddenError as error:
+            # The server checks quotas before names, and counts the existing child against them.
+            informer = self._shared.owned.get(resource)
+            if informer is None or informer.get(key) is None or "exceeded quota" not in error.message:
+                raise
+            request = f"create {resource.qualified} {key}"
+            raise AlreadyExistsError(409, "AlreadyExists", "it exists already", request=request) from error
         self._wanted.add((resource, created.key))
         return created
 
@@ -96,6 +107,8 @@ class ReconcileContext:
 
         :raises AlreadyExistsError: an object that this one does not control, and may not ``adopt``, has the name. It is
             never changed, even if it was created an instant ago.
+        :raises FivespotError: the run has looked for the child in vain, but it exists. Let the error pass: the next
+            run follows at once, and can read the child.
         """
         if self._outdated is not None:
             raise self._outdated
@@ -136,15 +149,18 @@ class ReconcileContext:
                 return await apply_new_child(self.client, resource, key, body), ()
             except ConflictError:
                 present = await read_current(self.client, resource, key)
-            if present is not None and is_controlled(present, self.object):
+            if present is not None and is_controlled(present, self.object) and self._has_missed(resource, key):
                 await self._bring_into_cache(resource, present, child)
         body, kept_keys = await with_kept_keys(self.client, resource, child, present)
         found = await apply_child(self.client, resource, key, body, self.object, present)
         if is_controlled(found, self.object):
             return found, kept_keys
         if resource in self._shared.adopt and is_orphan(found, self._shared.resource, self.object):
-            await self._adopt(resource, found, child)
-            self._run_again(resource, key)
+            adopted = await self._adopt(resource, found, child)
+            if self._has_missed(resource, key):
+                self._run_again(resource, key)
+            if is_controlled(adopted, self.object):
+                return await self._send(resource, key, child, adopted)
         self.get(resource, key)  # its change is the reason to try again
         raise name_taken(resource, found, self._shared.resource, self.object)
 
@@ -159,21 +175,27 @@ class ReconcileContext:
         selector = self._shared.selectors.get(resource, EVERYTHING)
         return missing_labels(found, selector, child["metadata"].get("labels", {}))
 
+    def _has_missed(self, resource: Resource, key: Key) -> bool:
+        """Whether the run has looked for an orphan or an unselected child in a way that may not have shown it."""
+        return (resource, key) in self._not_found or resource in self._listed
+
     def _run_again(self, resource: Resource, key: Key) -> NoReturn:
         """End a run that may have taken a child for absent, and may have made up its content anew."""
         self._outdated = StaleReadError(f"{resource.kind} {key} exists already; the next run can read it")
         raise self._outdated
 
-    async def _adopt(self, resource: Resource, orphan: Object, child: Mapping[str, Any]) -> None:
+    async def _adopt(self, resource: Resource, orphan: Object, child: Mapping[str, Any]) -> Object:
         # The cache may not show yet that the owner was deleted with --cascade=orphan. If the run took the orphan back,
         # the garbage collector would delete it.
         owner = await read_current(self.client, self._shared.resource, self.key)
         if owner is None or owner.head.uid != self.object.head.uid or owner.head.deleting:
             raise StaleReadError(f"{self._shared.resource.kind} {self.key} is deleted, so it adopts nothing")
         labels = self._missing_labels(resource, orphan, child)
-        await self.client.patch(resource, orphan.key, adoption_patch(orphan, self._shared.resource, owner, labels))
+        patch = adoption_patch(orphan, self._shared.resource, owner, labels)
+        adopted = await self.client.patch(resource, orphan.key, patch)
         with names_only():
             self.event("Adopted", f"adopted {resource.kind} {orphan.key}")
+        return adopted
 
     def _warn_until_chosen(self, topic: Topic, message: str) -> None:
         """Warn of something that stays because the program does not say whether it should."""

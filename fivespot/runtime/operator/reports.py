@@ -83,7 +83,15 @@ def read_object(obj: Object, model: type[T]) -> tuple[T, list[str]]:
 def assigned_status(typed: object, obj: Object, model: type[Any]) -> Any:
     """Return the status of ``typed``, which was read from ``obj``, if it has been changed since; otherwise None."""
     status = _status_of(typed)
-    return None if status == _status_of(read_object(obj, model)[0]) else status
+    stored = _status_of(read_object(obj, model)[0])
+    if hasattr(status, "model_fields_set") and type(status) is type(stored):
+        # The run is not over, so a new status does not erase what it leaves out, such as the id of an order.
+        assigned = {*status.model_fields_set, *status.model_dump(exclude_defaults=True, by_alias=False)}
+        if omitted := stored.model_fields_set - assigned:
+            status = status.model_copy(update={name: getattr(stored, name) for name in omitted})
+    elif isinstance(status, Mapping) and stored is not None:
+        status = {**fields_of(stored), **status}
+    return None if status == stored else status
 
 
 def _status_of(typed: object) -> Any:

@@ -41,8 +41,8 @@ def kept_keys_message(secret: Key, names: Iterable[str]) -> str:
     return (
         f"Secret {secret} keeps keys that the controller has applied as stringData and no longer applies. To keep one, "
         "apply its stored value under data in every run. To revoke one, remove it with "
-        'context.client.patch(SECRETS, key, merge_patch({"data": {NAME: None}})) or kubectl edit, and from then on '
-        f"apply such keys under data, where they go by themselves. The keys: {', '.join(names)}"
+        'context.client.patch(SECRETS, secret.key, merge_patch({"data": {NAME: None}})) or kubectl edit, and from then '
+        f"on apply such keys under data, where they go by themselves. The keys: {', '.join(names)}"
     )
 
 

@@ -164,8 +164,9 @@ class Shared:
             for each in self._cached_whole:
                 _log.warning(
                     f"every {each.kind} is cached despite its selector, because the kind is in both owns and reads. To "
-                    "save that memory, remove it from reads, and read objects that the selector does not match with "
-                    "context.client.get. To go on caching all of them, remove it from selectors",
+                    "save that memory, give existing children the selector's labels, and remove the kind from reads. "
+                    "Then read other objects with context.client.get, and set requeue_after, because their changes "
+                    "cause no run. To go on caching all of them, remove the kind from selectors",
                     controller=self.name,
                 )
             await asyncio.sleep(_RENEW_WARNINGS)

@@ -12,7 +12,7 @@ from fivespot.runtime.crd import CrdVersion, crd
 from fivespot.runtime.objects import Exists
 from fivespot.runtime.operator import controller_for
 from fivespot.runtime.resources import CONFIG_MAPS, SECRETS
-from fivespot.testing.faults import Latency, Reset, Rule
+from fivespot.testing.faults import Fail, Latency, Reset, Rule
 from support.notes import NOTES, A, Note, NoteStatus, delay_writes, event_notes, ready, status_in, with_note
 
 THEIRS = {"metadata": {"name": "a", "namespace": "default"}, "data": {"text": "theirs"}}
@@ -312,3 +312,32 @@ async def test_many_orphans_are_adopted_soon_and_none_is_overwritten_or_pruned(c
         assert ready(await status_in(cluster, 10))[0] == "True"
     found = await cluster.client.list(CONFIG_MAPS, "default")
     assert [(each.head.controller.name, each.decode()["data"]) for each in found] == [("a", {"seed": "old"})] * 25
+
+
+@pytest.mark.parametrize(("looks", "cut_short"), [("get", 0), ("owned", 1)])
+async def test_an_adoption_ends_only_a_run_that_could_not_see_the_orphan(cluster, looks, cut_short) -> None:
+    unfinished = []
+
+    async def reconcile(note, context):
+        unfinished.append(True)
+        found = context.get(CONFIG_MAPS, A) if looks == "get" else next(iter(context.owned(CONFIG_MAPS)), None)
+        await context.apply(CONFIG_MAPS, {"data": found.decode()["data"] if found else {"text": "new"}})
+        unfinished.pop()
+
+    await cluster.client.create(CONFIG_MAPS, THEIRS)
+    async with cluster.manager(controller_for(NOTES, Note, reconcile, owns=[CONFIG_MAPS], adopt=[CONFIG_MAPS])):
+        assert ready(await status_in(cluster, 2))[0] == "True"
+    assert ((await cluster.client.get(CONFIG_MAPS, A)).decode()["data"], len(unfinished)) == (THEIRS["data"], cut_short)
+
+
+async def test_creating_a_child_again_under_a_full_quota_says_that_it_exists(cluster) -> None:
+    async def reconcile(note, context):
+        with suppress(AlreadyExistsError):
+            await context.create(CONFIG_MAPS, {"metadata": {"name": note.spec.text.strip()}})
+
+    async with cluster.manager(controller_for(NOTES, Note, reconcile, owns=[CONFIG_MAPS]), strict=True):
+        await asyncio.sleep(1)
+        cluster.faults.add(Rule(Fail(403, message="exceeded quota: maps"), verb="create", resource="configmaps"))
+        for text, expected in (("one ", "True"), ("two", "False")):
+            await edit(cluster, text)
+            assert ready(await status_in(cluster, 2))[0] == expected

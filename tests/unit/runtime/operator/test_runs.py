@@ -344,7 +344,7 @@ async def test_a_run_that_waits_has_the_status_that_it_assigned_written(cluster,
             await cluster.client.patch(NOTES, A, merge_patch({"spec": {"text": "two"}}))
         status = await status_in(cluster, 1)
         assert await status_in(cluster, 200) == status
-    assert (status["phase"], status.get("textLength")) == ("Draining", None if replaces else 3)
+    assert (status["phase"], status.get("textLength")) == ("Draining", 3)
     assert ready(status)[::2] == ("False", "two jobs are left")
 
 
