@@ -32,8 +32,8 @@ T = TypeVar("T")
 
 THREADS_PER_CALLER: Final = min(32, (os.cpu_count() or 1) + 4)
 """The size of asyncio's own pool. As many idle threads are kept."""
-_EXIT_SECONDS: Final = 3.0
-"""How long a loop that closes waits for calls."""
+_EXIT_SECONDS: Final = 15.0
+"""How long a loop that closes waits for calls that were not hung before the stop."""
 _PROBE_SECONDS: Final = 2.0
 
 _log = structlog.get_logger(__name__)
@@ -61,6 +61,8 @@ class _Call(futures.Future[Any]):
     """One function for a thread.
 
     :ivar abandoned: nobody waits for its result any more.
+    :ivar handled: the function that abandoned it has returned normally.
+    :ivar delays_exit: it may still do useful work, so a process that ends waits for it.
     :ivar wakes_caller: its end will have its key run again.
     """
 
@@ -69,6 +71,8 @@ class _Call(futures.Future[Any]):
         self._work = work
         self.caller = caller
         self.abandoned = False
+        self.handled = False
+        self.delays_exit = True
         self.wakes_caller = False
 
     def cancel(self) -> bool:
@@ -115,6 +119,9 @@ class _Executor(futures.ThreadPoolExecutor):
                 calls.running.add(call)
                 inbox.put(call)
             else:
+                # Behind hung calls, nothing else would ever remove those that were cancelled.
+                while calls.waiting and calls.waiting[0].cancelled():
+                    calls.waiting.popleft()
                 calls.waiting.append(call)
             self._calls[call.caller] = calls
         return call
@@ -124,15 +131,20 @@ class _Executor(futures.ThreadPoolExecutor):
             self._closed = True
             while self._idle:
                 self._idle.pop().put(None)
-            unfinished = [call for calls in self._calls.values() for call in (*calls.running, *calls.waiting)]
-        if wait and (left := futures.wait(unfinished, _EXIT_SECONDS).not_done):
-            _log.warning("ending without blocking calls that have not returned", calls=len(left))
+        if wait:
+            futures.wait([call for call in self.unfinished() if call.delays_exit], _EXIT_SECONDS)
+            if left := self.unfinished():
+                _log.warning("ending without blocking calls that have not returned", calls=len(left))
 
-    def hung_call(self, caller: Caller | None) -> _Call | None:
+    def unfinished(self) -> list[_Call]:
         with self._lock:
-            if (calls := self._calls.get(caller)) is None:
-                return None
-            return next((call for call in calls.running if call.abandoned and call.running()), None)
+            calls = [call for calls in self._calls.values() for call in (*calls.running, *calls.waiting)]
+        return [call for call in calls if not call.done()]
+
+    def hung_calls(self, caller: Caller) -> list[_Call]:
+        with self._lock:
+            running = calls.running if (calls := self._calls.get(caller)) is not None else ()
+            return [call for call in running if call.abandoned and not call.handled and call.running()]
 
     def _start_thread(self) -> _Inbox:
         inbox: _Inbox = SimpleQueue()
@@ -188,26 +200,50 @@ async def install_executor_unless_chosen() -> None:
             install_executor()
 
 
-def require_no_hung_call(wake: Callable[[Key], None] | None = None) -> None:
-    """Return if the function of the current caller may be called.
+def give_up_hung_calls() -> None:
+    """Do not wait at exit for the calls that are abandoned by now. Call it before a stop cancels the others."""
+    if (executor := _executors.get(asyncio.get_running_loop())) is not None:
+        for call in executor.unfinished():
+            call.delays_exit = not call.abandoned
 
-    :param wake: otherwise called on the loop, with the caller's key, when the hung call has returned.
-    :raises HungCallError: it may not.
+
+class HungCallGuard(msgspec.Struct, frozen=True):
+    """A context manager around the current caller's function, inside its time limit.
+
+    :param wake: called on the loop with the caller's key, when the hung call that barred the entry has returned.
+    :raises HungCallError: on entry.
     """
-    loop = asyncio.get_running_loop()
-    executor = _executors.get(loop)
+
+    wake: Callable[[Key], None] | None = None
+
+    def __enter__(self) -> None:
+        hung = _hung_calls()
+        if not hung:
+            return
+        for call in hung:
+            if self.wake is not None and call.caller is not None and not call.wakes_caller:
+                call.wakes_caller = True
+                wake = partial(self.wake, call.caller.key)
+                call.add_done_callback(partial(_call_on_loop, asyncio.get_running_loop(), wake))
+        raise HungCallError(
+            "a blocking call of an attempt that timed out or failed still runs in its thread, so the next attempt "
+            "waits until it returns; set a time limit in that call itself, and restart the program if it never returns"
+        )
+
+    def __exit__(self, kind: type[BaseException] | None, *_: object) -> None:
+        if kind is None and (hung := _hung_calls()):
+            task = asyncio.current_task()
+            swallowed_cancellation = task is not None and task.cancelling() > 0
+            for call in hung:
+                call.handled = not swallowed_cancellation
+
+
+def _hung_calls() -> list[_Call]:
+    executor = _executors.get(asyncio.get_running_loop())
     caller = current_caller.get()
-    if executor is None or caller is None or (call := executor.hung_call(caller)) is None:
-        return
-    if wake is not None and not call.wakes_caller:
-        call.wakes_caller = True
-        call.add_done_callback(lambda _: _call_on_loop(loop, partial(wake, caller.key)))
-    raise HungCallError(
-        "a blocking call has timed out and still runs in its thread, so the next attempt waits until it returns; "
-        "give that call a time limit of its own, and restart the program if it never returns"
-    )
+    return [] if executor is None or caller is None else executor.hung_calls(caller)
 
 
-def _call_on_loop(loop: asyncio.AbstractEventLoop, callback: Callable[[], None]) -> None:
+def _call_on_loop(loop: asyncio.AbstractEventLoop, callback: Callable[[], None], _ended: object) -> None:
     with suppress(RuntimeError):  # the loop is closed
         loop.call_soon_threadsafe(callback)

@@ -3,15 +3,14 @@
 from __future__ import annotations
 
 import asyncio
-import sys
 from collections.abc import Callable
 from typing import Final
 
-__all__ = ["TURN_SECONDS", "Pacer", "TurnBudget"]
+__all__ = ["STALL_SECONDS", "TURN_SECONDS", "TurnBudget"]
 
 TURN_SECONDS: Final = 0.02
 """The default time after which a turn is over, whatever was spent: small work can be expensive too."""
-_STALL_SECONDS: Final = 0.2
+STALL_SECONDS: Final = 0.2
 _REST_SECONDS: Final = 0.05
 """The pause after a turn that stalled the loop. A request takes several turns, and must not meet a stall in each."""
 
@@ -43,9 +42,13 @@ class TurnBudget:
         self._spent += size
         return self._exceeded(1)
 
+    def allows(self, size: int) -> bool:
+        """Whether this turn has room for more work."""
+        return not (self._spent and self._exceeded(size))
+
     async def spend(self, size: int) -> None:
         """Return at once while the turn's budget lasts, else in a later turn. Anything may be spent in a fresh turn."""
-        while self._spent and self._exceeded(size):  # noqa: ASYNC110 - each turn is what is waited for
+        while not self.allows(size):  # noqa: ASYNC110 - each turn is what is waited for
             await asyncio.sleep(_REST_SECONDS if self._resting else 0)
         self.charge(max(size, 1))
 
@@ -62,7 +65,7 @@ class TurnBudget:
         return self._spent + size > self._limit or self._monotonic() - self._began > self._seconds
 
     def _end_turn(self) -> None:
-        self._resting = self._monotonic() - self._began > _STALL_SECONDS
+        self._resting = self._monotonic() - self._began > STALL_SECONDS
         if self._resting:
             asyncio.get_running_loop().call_later(_REST_SECONDS, self._refill)
         else:
@@ -70,19 +73,3 @@ class TurnBudget:
 
     def _refill(self) -> None:
         self._spent, self._resting = 0, False
-
-
-class Pacer:
-    """Holds work back while a turn stalls the loop, and lets it go on in the order of arrival.
-
-    All runs of a manager share one. Otherwise slow runs would add up in one turn, until the Lease or a probe fails.
-    """
-
-    def __init__(self, monotonic: Callable[[], float]) -> None:
-        self._budget = TurnBudget(monotonic, sys.maxsize, _STALL_SECONDS)
-        self._order = asyncio.Lock()
-
-    async def wait(self) -> None:
-        """Return when the caller may work; at once unless the loop has stalled."""
-        async with self._order:
-            await self._budget.spend(1)

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Callable
+from contextlib import nullcontext
 from functools import partial
 from typing import Any, Final
 
@@ -102,7 +103,7 @@ class _ProviderController(Controller):
             metrics=context.metrics.controller(name),
             queue_metrics=context.metrics.queue(name),
         )
-        self._runner.waits_for_hung_calls = False
+        self._runner.guard = nullcontext()
         self._load = load
         self._manager_context = context
         self._wall = context.clock

@@ -16,7 +16,7 @@ from fivespot.api import validate
 from fivespot.runtime import Condition, Key
 from fivespot.runtime._explain import redact_condition
 from fivespot.runtime._redaction import redact
-from fivespot.runtime.blocking_calls import HungCallError, require_no_hung_call
+from fivespot.runtime.blocking_calls import HungCallError, HungCallGuard
 from fivespot.runtime.telemetry import EventNote
 from fivespot.runtime.telemetry.logs import error_text, traceback_text
 
@@ -80,7 +80,7 @@ class Decider(Generic[Spec]):
     """
 
     def __init__(self, provider: Provider[Spec], wake: Callable[[Key], None] | None = None) -> None:
-        self._wake = wake
+        self._guard = HungCallGuard(wake)
         self._provider = provider
         self._turn = asyncio.Lock()
 
@@ -117,9 +117,9 @@ class Decider(Generic[Spec]):
             return found
         limit = asyncio.timeout(self._provider.timeout)
         try:
-            require_no_hung_call(self._wake)
             async with limit:
-                verdict = _checked(await self._call(prepared, at, context), at)
+                with self._guard:
+                    verdict = _checked(await self._call(prepared, at, context), at)
         except HungCallError as error:
             return DecisionFailure(DECISION_TIMED_OUT, str(error), doubt=NOTHING_KNOWN)
         except _ERRORS as error:

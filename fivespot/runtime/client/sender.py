@@ -10,6 +10,7 @@ from typing import Final
 from fivespot.runtime.clock import Clock, Random
 from fivespot.runtime.errors import ApiError, TransportError
 from fivespot.runtime.objects import replace
+from fivespot.runtime.pacer import without_holds
 from fivespot.runtime.telemetry import NULL_TRACER, Span, Tracer
 from fivespot.runtime.telemetry.logs import ClientLogger
 
@@ -64,9 +65,9 @@ class Sender:
         """
         try:
             if self._tracer is NULL_TRACER:
-                return self._checked(await self.transport.request(request), request)
+                return self._checked(await without_holds(self.transport.request(request)), request)
             with self._span("request", request, attempt) as span:
-                response = await self.transport.request(_with_trace_headers(span, request))
+                response = await without_holds(self.transport.request(_with_trace_headers(span, request)))
                 span.set("status", response.status)
                 return self._checked(response, request)
         except TransportError:

@@ -39,7 +39,9 @@ class Lookout:
         ever, known, logged_at = False, {"starting": ""}, started
         while True:
             problems, now = self._health.ready().problems, clock.monotonic()
-            if problems and (problems != known or now - logged_at >= _REMINDER) and now - started > _FIRST_LOOK:
+            if self._health.stopping:
+                pass  # runs are finishing, which is no reason for a warning
+            elif problems and (problems != known or now - logged_at >= _REMINDER) and now - started > _FIRST_LOOK:
                 _log.warning("not ready", waiting_for=problems)
                 known, logged_at = problems, now
             elif not problems and known:

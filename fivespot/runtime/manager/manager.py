@@ -13,11 +13,12 @@ import msgspec
 import structlog
 
 from fivespot._deprecated import reordered
+from fivespot.runtime.blocking_calls import give_up_hung_calls
 from fivespot.runtime.cache.informer import with_unwatched
 from fivespot.runtime.cancellation import CALLBACK_ERRORS
+from fivespot.runtime.pacer import Pacer
 from fivespot.runtime.telemetry.logs import LogLimiter, traceback_text
 from fivespot.runtime.telemetry.own_code import note_own_code
-from fivespot.runtime.turn_budget import Pacer
 
 from . import debug
 from .access_review import AccessReview
@@ -137,7 +138,7 @@ class Manager:
         self._stopped = False
         self._election: Election | None = None
         self._gate = gate
-        self._pacer = Pacer(context.clock.monotonic) if gate is None else gate.pacer
+        self._pacer = Pacer(context.clock.monotonic)
         self._clusters: RemoteClusters | None = None
         self._log_limiter = LogLimiter(_LOG_INTERVAL)
         self._lease_observers: list[Callable[[Object], None]] = []
@@ -404,6 +405,7 @@ class Manager:
             async with asyncio.timeout(min(_FINISH, self.settings.grace / 6)):
                 while any(queue.unfinished() for queue in queues):  # noqa: ASYNC110 - no event tells
                     await asyncio.sleep(_FINISH_POLL)
+        give_up_hung_calls()
 
     async def _flush_events(self, limit: float) -> None:
         await self.context.events.flush(min(limit, _FLUSH))

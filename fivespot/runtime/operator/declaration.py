@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import math
 from collections.abc import Awaitable, Callable, Mapping, Sequence
+from contextlib import nullcontext
 from functools import partial
 from typing import Final, TypeVar
 
@@ -75,7 +76,7 @@ def controller_for(
         One that is only read causes a Warning. To end a run early, raise :class:`TemporaryError`.
     :param adopt: kinds in ``owns`` for which ``context.apply`` takes over an object of the child's name that has no
         controller, as after a restore. Whoever may create an owner can then have such an object changed and deleted.
-        The run that adopts it ends without changing its content, and the next one can read it.
+        A run that has looked for it in vain ends without changing its content, and the next one can read it.
     :param lifespan: returns an async context manager, which is entered before the first run of a term as leader and
         left after the last. Its value is ``context.state``. If it fails, it is entered again after a back-off. If
         it has a required parameter, it is called with the :class:`Client`.
@@ -118,7 +119,7 @@ def controller_for(
 
         controller = context.controller(name, run, workers=workers, timeout=timeout + _STEPS, records=shared.records)
         shared.controller = controller
-        controller._runner.waits_for_hung_calls = False
+        controller._runner.guard = nullcontext()
         controller._beside.append(shared.renew_warnings)
         if lifespan is not None:
             controller._run_within(with_client(lifespan, context.client), partial(setattr, shared, "state"))

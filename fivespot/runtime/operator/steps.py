@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING, Any, Final, Generic, TypeVar
 import structlog
 
 from fivespot.runtime._explain import explain
-from fivespot.runtime.blocking_calls import require_no_hung_call
+from fivespot.runtime.blocking_calls import HungCallGuard
 from fivespot.runtime.client.reader import read_by_name
 from fivespot.runtime.client.run_writes import run_writes
 from fivespot.runtime.errors import (
@@ -184,14 +184,14 @@ class _Run(Generic[T]):
             await self._on_current(release, ATTEMPTS)
 
     async def _call(self, name: str, function: Callable[[T, ReconcileContext], Any], typed: T) -> Any:
-        require_no_hung_call(self._shared.controller.enqueue)
         self._typed = typed
         limit = asyncio.timeout(self._declared.timeout)
         overdue = f"{name} did not finish within {self._declared.timeout:g} s"
         try:
             async with limit:
-                result = function(typed, self._context)
-                result = await result if inspect.isawaitable(result) else result
+                with HungCallGuard(self._shared.controller.enqueue):
+                    result = function(typed, self._context)
+                    result = await result if inspect.isawaitable(result) else result
         except TimeoutError as error:
             if limit.expired():
                 raise OverdueError(overdue) from error

@@ -16,7 +16,7 @@ import structlog
 
 from fivespot.runtime._redaction import SecretsRead, secrets_read
 from fivespot.runtime.backoff import Backoff
-from fivespot.runtime.blocking_calls import Caller, current_caller, require_no_hung_call
+from fivespot.runtime.blocking_calls import Caller, HungCallGuard, current_caller
 from fivespot.runtime.cache import Informer
 from fivespot.runtime.clock import Clock, Random
 from fivespot.runtime.errors import FivespotError, ProtocolError, TerminalError
@@ -106,11 +106,11 @@ class Background:
                 async with turns:
                     if (obj := informer.get(key)) is None:
                         return
-                    require_no_hung_call()
                     started.deaf_until = math.inf
                     try:
                         async with asyncio.timeout(limit):
-                            await work(obj)
+                            with HungCallGuard():
+                                await work(obj)
                     finally:
                         started.deaf_until = self.clock.monotonic() + (_ECHO if started.early else 0.0)
                 # The work may have swallowed its cancellation.

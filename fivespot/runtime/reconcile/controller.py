@@ -16,8 +16,8 @@ from fivespot.runtime.client.run_writes import RunWrites
 from fivespot.runtime.clock import Clock, Random
 from fivespot.runtime.errors import FivespotError
 from fivespot.runtime.objects import Change, ChangeType, GroupKind, Key, KindState, Object, Resource
+from fivespot.runtime.pacer import Pacer
 from fivespot.runtime.telemetry import NULL_TRACER, EventRecorder, ObjectRef, Tracer
-from fivespot.runtime.turn_budget import Pacer
 from fivespot.runtime.workqueue import Backoff, QueueMetrics, WorkQueue
 
 from .echoes import Echoes
@@ -351,7 +351,7 @@ class Controller:
                 self._records.clear()
             for begin in self._at_start:
                 begin()
-            self._workers = Workers(self.name, self.workers, self.queue, self._run_key)
+            self._workers = Workers(self.name, self.workers, self.queue, self._run_paced)
             _log.info("controller started", controller=self.name, workers=self.workers, keys=len(self.queue))
             await self._workers.run(self._beside)
         finally:
@@ -366,11 +366,13 @@ class Controller:
         if self._bug is not None:
             raise self._bug
 
-    async def _run_key(self, key: Key, writes: RunWrites) -> None:
+    def _run_paced(self, key: Key, writes: RunWrites) -> Awaitable[None]:
         self._initial.begin_run(key)
-        await self._pacer.wait()
+        return self._pacer.run(self._run_key(key, writes))
+
+    async def _run_key(self, key: Key, writes: RunWrites) -> None:
         if not self.queue.per_turn:
-            return  # the manager has begun to stop meanwhile
+            return  # the manager has begun to stop while the pacer held this run back
         if self._per_object is not None:
             await self._per_object.end_for_deletion(key, self._own_informer, self._run_limit)
         writes.clear()

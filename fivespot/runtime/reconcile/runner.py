@@ -5,12 +5,13 @@ from __future__ import annotations
 import asyncio
 import math
 from collections.abc import Callable
+from contextlib import AbstractContextManager
 from typing import Protocol
 
 import structlog
 
 from fivespot.runtime._redaction import SecretsRead, secrets_read
-from fivespot.runtime.blocking_calls import Caller, current_caller, require_no_hung_call
+from fivespot.runtime.blocking_calls import Caller, HungCallGuard, current_caller
 from fivespot.runtime.clock import Clock, Random
 from fivespot.runtime.errors import (
     ApiError,
@@ -57,10 +58,8 @@ class ControllerMetrics(Protocol):
 class ReconcileRunner:
     """Calls the reconciler for the workers of a controller, whose parameters it shares.
 
-    :ivar waits_for_hung_calls: False for a reconciler that guards its user's function itself, and reports the wait.
+    :ivar guard: around the reconciler. One that guards its user's function itself, to report the wait, replaces it.
     """
-
-    waits_for_hung_calls = True
 
     def __init__(
         self,
@@ -76,6 +75,7 @@ class ReconcileRunner:
         tracer: Tracer,
         on_bug: Callable[[BaseException], None],
     ) -> None:
+        self.guard: AbstractContextManager[None] = HungCallGuard(queue.add)
         self._on_bug = on_bug
         self._name = name
         self._reconciler = reconciler
@@ -116,11 +116,12 @@ class ReconcileRunner:
         """Run the reconciler once and requeue the key as needed; return the result for the metrics."""
         limit = asyncio.timeout(self._timeout)
         try:
-            if self.waits_for_hung_calls:
-                require_no_hung_call(self._queue.add)
             async with limit:
-                with self._tracer.span(
-                    "reconcile", controller=self._name, namespace=key.namespace, name=key.name, reconcile_id=run_id
+                with (
+                    self.guard,
+                    self._tracer.span(
+                        "reconcile", controller=self._name, namespace=key.namespace, name=key.name, reconcile_id=run_id
+                    ),
                 ):
                     result: Result | None = await self._reconciler.reconcile(key)
             return self._succeeded(key, DONE if result is None else result)

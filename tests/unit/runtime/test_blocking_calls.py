@@ -6,6 +6,7 @@ import asyncio
 import threading
 from collections import Counter
 from concurrent.futures import ThreadPoolExecutor
+from contextlib import suppress
 from datetime import timedelta
 from functools import partial
 
@@ -13,7 +14,12 @@ import pytest
 
 from fivespot.operator import Key, controller_for, merge_patch
 from fivespot.providers.sdk import ApiModel, Provider, Verdict, build_controller
-from fivespot.runtime.blocking_calls import THREADS_PER_CALLER, install_executor, install_executor_unless_chosen
+from fivespot.runtime.blocking_calls import (
+    THREADS_PER_CALLER,
+    give_up_hung_calls,
+    install_executor,
+    install_executor_unless_chosen,
+)
 from fivespot.runtime.objects import rfc3339
 from fivespot.testing.virtual_time import VirtualTimeLoop, run_virtual
 from support.busy_machine import HANG_SECONDS
@@ -137,6 +143,42 @@ async def test_a_call_that_a_run_has_left_in_the_background_holds_up_no_run(five
         assert source.calls["progress"] == 5
         await source.recover("progress", step=1)
         await cluster.until(tasks[0].done, within=86_400)
+
+
+async def test_a_run_that_has_handled_its_own_timeout_holds_up_no_later_one(fivespot_cluster) -> None:
+    cluster, source = await with_note(fivespot_cluster), Source()
+    source.hangs_for.add("one")
+
+    async def reconcile(note, context):
+        with suppress(TimeoutError):
+            await asyncio.wait_for(source.ask(note.spec.text), 2)
+        context.requeue_after = 60
+
+    async with cluster.manager(controller_for(NOTES, Note, reconcile), strict=True):
+        await asyncio.sleep(5)
+        await cluster.client.patch(NOTES, A, merge_patch({"spec": {"text": "two"}}))
+        assert (ready(await status_in(cluster, 1))[0], source.calls["two"]) == ("True", 1)
+        await source.recover("two", step=60)
+
+
+def test_a_loop_that_closes_waits_for_a_call_that_only_the_stop_has_cut_off() -> None:
+    started, closing, saved = threading.Event(), threading.Event(), []
+
+    def save():
+        started.set()
+        closing.wait()
+        saved.append(sum(1 for _ in range(3_000_000)))
+
+    async def stop_during_the_call():
+        install_executor()
+        call = asyncio.get_running_loop().run_in_executor(None, save)
+        started.wait()
+        give_up_hung_calls()
+        call.cancel()
+        closing.set()
+
+    asyncio.run(stop_during_the_call())
+    assert saved
 
 
 async def test_calls_share_a_bounded_number_of_threads_and_pass_on_errors() -> None:

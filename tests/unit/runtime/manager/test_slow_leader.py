@@ -31,12 +31,14 @@ class StallingLoop(VirtualTimeLoop):
 
 
 @pytest.mark.contract("B5.5")
-@pytest.mark.parametrize("after_a_request", [False, True])
+@pytest.mark.parametrize("after", ["nothing", "a request", "a timer"])
 @pytest.mark.parametrize(("seconds", "controllers"), [(1.25, 1), (4, 1), (2.5, 5)])
-def test_every_object_gets_its_child_in_one_term(seconds, controllers, after_a_request) -> None:
+def test_every_object_gets_its_child_in_one_term(seconds, controllers, after) -> None:
     def declare(name):
         async def reconcile(note, context):
-            if after_a_request:
+            if after == "a timer":
+                await asyncio.sleep(0.05)
+            elif after == "a request":
                 await context.client.get(NOTES, context.key)
             asyncio.get_running_loop().stall(seconds)
             await context.apply(CONFIG_MAPS, {"metadata": {"name": f"{name}-{context.key.name}"}})
@@ -51,7 +53,7 @@ def test_every_object_gets_its_child_in_one_term(seconds, controllers, after_a_r
                 await cluster.client.apply(NOTES, Key("default", f"n{number}"), {"spec": {}})
             cluster.faults.add(Rule(Latency(0.08)))
             async with cluster.manager(*(declare(f"c{n}") for n in range(controllers)), settings=ELECTED):
-                await asyncio.sleep(3 * COUNT * controllers * seconds)
+                await asyncio.sleep(4 * COUNT * controllers * seconds)
                 return await cluster.client.list(CONFIG_MAPS, "default")
 
     with capture_logs() as logs:
