@@ -60,7 +60,6 @@ class HungCallError(FivespotError):
 class _Call(futures.Future[Any]):
     """One function for a thread.
 
-    :ivar abandoned: nobody waits for its result any more.
     :ivar handled: the function that abandoned it has returned normally.
     :ivar delays_exit: it may still do useful work, so a process that ends waits for it.
     :ivar wakes_caller: its end will have its key run again.
@@ -70,13 +69,13 @@ class _Call(futures.Future[Any]):
         super().__init__()
         self._work = work
         self.caller = caller
-        self.abandoned = False
         self.handled = False
         self.delays_exit = True
         self.wakes_caller = False
 
     def cancel(self) -> bool:
-        self.abandoned = True
+        _abandoned.add(self)
+        self.add_done_callback(_abandoned.discard)
         return super().cancel()
 
     def run(self) -> Callable[[], None]:
@@ -87,6 +86,10 @@ class _Call(futures.Future[Any]):
             return partial(self.set_result, self._work())
         except BaseException as error:
             return partial(self.set_exception, error)
+
+
+_abandoned: Final[set[_Call]] = set()
+"""The unfinished calls for which nobody waits any more. Usually there are none, which spares each run a search."""
 
 
 class _Calls(msgspec.Struct):
@@ -144,7 +147,7 @@ class _Executor(futures.ThreadPoolExecutor):
     def hung_calls(self, caller: Caller) -> list[_Call]:
         with self._lock:
             running = calls.running if (calls := self._calls.get(caller)) is not None else ()
-            return [call for call in running if call.abandoned and not call.handled and call.running()]
+            return [call for call in running if call in _abandoned and not call.handled and call.running()]
 
     def _start_thread(self) -> _Inbox:
         inbox: _Inbox = SimpleQueue()
@@ -204,7 +207,7 @@ def give_up_hung_calls() -> None:
     """Do not wait at exit for the calls that are abandoned by now. Call it before a stop cancels the others."""
     if (executor := _executors.get(asyncio.get_running_loop())) is not None:
         for call in executor.unfinished():
-            call.delays_exit = not call.abandoned
+            call.delays_exit = call not in _abandoned
 
 
 class HungCallGuard(msgspec.Struct, frozen=True):
@@ -217,8 +220,7 @@ class HungCallGuard(msgspec.Struct, frozen=True):
     wake: Callable[[Key], None] | None = None
 
     def __enter__(self) -> None:
-        hung = _hung_calls()
-        if not hung:
+        if not _abandoned or not (hung := _hung_calls()):
             return
         for call in hung:
             if self.wake is not None and call.caller is not None and not call.wakes_caller:
@@ -231,7 +233,7 @@ class HungCallGuard(msgspec.Struct, frozen=True):
         )
 
     def __exit__(self, kind: type[BaseException] | None, *_: object) -> None:
-        if kind is None and (hung := _hung_calls()):
+        if _abandoned and kind is None and (hung := _hung_calls()):
             task = asyncio.current_task()
             swallowed_cancellation = task is not None and task.cancelling() > 0
             for call in hung:

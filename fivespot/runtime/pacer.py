@@ -3,83 +3,97 @@
 from __future__ import annotations
 
 import asyncio
-import sys
 import types
-from collections.abc import Awaitable, Callable, Coroutine, Generator
+from collections.abc import Callable, Coroutine, Generator
 from contextvars import ContextVar
-from typing import Any, TypeVar
+from typing import Any, Final
 
-from fivespot.runtime.turn_budget import STALL_SECONDS, TurnBudget
-
-T = TypeVar("T")
+_STALL_SECONDS: Final = 0.3
+"""The loop has stalled if the timer has not fired after so long."""
+_TIMER_SECONDS: Final = 0.2
+_REST_SECONDS: Final = 0.05
+"""The pause after a stall. A renewal or a probe takes several turns of the loop, and must not meet a stall in each."""
 
 
 class Pacer:
-    """Holds runs back in a turn that has stalled the loop, and lets them go on in the order of their arrival.
+    """Holds workers back when the event loop has stalled, and lets them go on in the order of their arrival.
 
-    All runs of a manager share one. Otherwise slow runs would add up in one turn, until the Lease or a probe fails.
+    All workers of a manager share one. Otherwise slow runs would add up in one turn, until the Lease or a probe fails.
+    It is asked at each step of each run, so it sets one timer for many turns where ``TurnBudget`` follows each turn.
     """
 
     def __init__(self, monotonic: Callable[[], float]) -> None:
-        self._budget = TurnBudget(monotonic, sys.maxsize, STALL_SECONDS)
+        self._monotonic = monotonic
+        self._stalled_from: float | None = None
+        self._rested = asyncio.Event()
         self._order = asyncio.Lock()
         self._held = 0
 
-    @types.coroutine
-    def run(self, work: Coroutine[Any, Any, None]) -> Generator[Any, None, None]:
-        """Await a coroutine, and hold it back where it begins and wherever it resumes.
+    def must_wait(self) -> bool:
+        """Whether the caller has to await :meth:`wait` before it works."""
+        return self._held > 0 or self._has_stalled()
 
-        Runs that began together also wake together, so holding back their beginnings is not enough. A cancellation
-        that arrives during the hold is delivered as asyncio delivers one to a task that is about to resume.
-        """
-        _current_pacer.set(self)
-        suspension: tuple[Any, ...] = ()
-        try:
-            while True:
-                try:
-                    yield from suspension
-                    if _current_pacer.get() is not None and not self._take_room():
-                        yield from self._wait_for_room().__await__()
-                except BaseException as caught:
-                    error: BaseException | None = caught
-                else:
-                    error = None
-                # Outside the handler, so that the error does not become the context of later ones.
-                suspension = (work.send(None) if error is None else work.throw(error),)
-        except StopIteration:
-            return
-        finally:
-            error = None  # its traceback refers to this frame
-
-    def _take_room(self) -> bool:
-        if self._held or not self._budget.allows(1):
-            return False
-        self._budget.charge()
-        return True
-
-    async def _wait_for_room(self) -> None:
+    async def wait(self) -> None:
+        """Return after a rest, and after those that have waited longer."""
         self._held += 1
         try:
             async with self._order:
-                await self._budget.spend(1)
+                while self._has_stalled():
+                    await self._rested.wait()
         finally:
             self._held -= 1
 
+    def _has_stalled(self) -> bool:
+        now = self._monotonic()
+        if self._stalled_from is None:
+            self._stalled_from = now + _STALL_SECONDS
+            self._rested.clear()
+            asyncio.get_running_loop().call_later(_TIMER_SECONDS, self._timer_fired)
+        return now >= self._stalled_from
 
-_current_pacer: ContextVar[Pacer | None] = ContextVar("current_pacer", default=None)
+    def _timer_fired(self) -> None:
+        if self._has_stalled():
+            asyncio.get_running_loop().call_later(_REST_SECONDS, self._reset)
+        else:
+            self._reset()
+
+    def _reset(self) -> None:
+        self._stalled_from = None
+        self._rested.set()
 
 
-async def without_holds(request: Awaitable[T]) -> T:
-    """Await a request, and hold its run back only afterwards. A hold at each of its steps would use up its time."""
-    pacer = _current_pacer.get()
-    if pacer is None:
-        return await request
-    _current_pacer.set(None)
-    try:
-        response = await request
-        # While holds are still off: otherwise the run would be held behind itself.
-        if not pacer._take_room():
-            await pacer._wait_for_room()
-    finally:
-        _current_pacer.set(pacer)
-    return response
+class PacedWorker:
+    """Holds one worker back wherever it resumes. Runs that begin together also wake together.
+
+    :ivar requests: to the API server, under way. A hold at each step of one would use up its time limits, so its
+        sender waits for the pacer once, after the response.
+    """
+
+    def __init__(self, pacer: Pacer) -> None:
+        self.pacer = pacer
+        self.requests = 0
+
+    async def run(self, work: Callable[[], Coroutine[Any, Any, None]]) -> None:
+        """Be the task of the worker."""
+        current_worker.set(self)
+        await self._drive(work())
+
+    @types.coroutine
+    def _drive(self, work: Coroutine[Any, Any, None]) -> Generator[Any, None, None]:
+        """Await a coroutine step by step. It gets a cancellation during a hold like a task that is about to resume."""
+        suspension: tuple[Any, ...] = ()
+        while True:
+            error: BaseException | None = None
+            try:
+                yield from suspension
+                if not self.requests and self.pacer.must_wait():
+                    yield from self.pacer.wait().__await__()
+            except BaseException as caught:
+                error = caught
+            try:
+                suspension = (work.send(None) if error is None else work.throw(error),)
+            except StopIteration:
+                return
+
+
+current_worker: ContextVar[PacedWorker | None] = ContextVar("current_worker", default=None)

@@ -6,11 +6,11 @@ import asyncio
 from collections.abc import Callable
 from typing import Final
 
-__all__ = ["STALL_SECONDS", "TURN_SECONDS", "TurnBudget"]
+__all__ = ["TURN_SECONDS", "TurnBudget"]
 
 TURN_SECONDS: Final = 0.02
 """The default time after which a turn is over, whatever was spent: small work can be expensive too."""
-STALL_SECONDS: Final = 0.2
+_STALL_SECONDS: Final = 0.2
 _REST_SECONDS: Final = 0.05
 """The pause after a turn that stalled the loop. A request takes several turns, and must not meet a stall in each."""
 
@@ -42,13 +42,9 @@ class TurnBudget:
         self._spent += size
         return self._exceeded(1)
 
-    def allows(self, size: int) -> bool:
-        """Whether this turn has room for more work."""
-        return not (self._spent and self._exceeded(size))
-
     async def spend(self, size: int) -> None:
         """Return at once while the turn's budget lasts, else in a later turn. Anything may be spent in a fresh turn."""
-        while not self.allows(size):  # noqa: ASYNC110 - each turn is what is waited for
+        while self._spent and self._exceeded(size):  # noqa: ASYNC110 - each turn is what is waited for
             await asyncio.sleep(_REST_SECONDS if self._resting else 0)
         self.charge(max(size, 1))
 
@@ -65,7 +61,7 @@ class TurnBudget:
         return self._spent + size > self._limit or self._monotonic() - self._began > self._seconds
 
     def _end_turn(self) -> None:
-        self._resting = self._monotonic() - self._began > STALL_SECONDS
+        self._resting = self._monotonic() - self._began > _STALL_SECONDS
         if self._resting:
             asyncio.get_running_loop().call_later(_REST_SECONDS, self._refill)
         else:

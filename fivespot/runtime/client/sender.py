@@ -10,7 +10,7 @@ from typing import Final
 from fivespot.runtime.clock import Clock, Random
 from fivespot.runtime.errors import ApiError, TransportError
 from fivespot.runtime.objects import replace
-from fivespot.runtime.pacer import without_holds
+from fivespot.runtime.pacer import current_worker
 from fivespot.runtime.telemetry import NULL_TRACER, Span, Tracer
 from fivespot.runtime.telemetry.logs import ClientLogger
 
@@ -63,16 +63,26 @@ class Sender:
         :raises ApiError: the server refused.
         :raises TransportError: no response arrived.
         """
+        if worker := current_worker.get():
+            worker.requests += 1
         try:
             if self._tracer is NULL_TRACER:
-                return self._checked(await without_holds(self.transport.request(request)), request)
+                response = await self.transport.request(request)
+                if worker and worker.pacer.must_wait():
+                    await worker.pacer.wait()
+                return self._checked(response, request)
             with self._span("request", request, attempt) as span:
-                response = await without_holds(self.transport.request(_with_trace_headers(span, request)))
+                response = await self.transport.request(_with_trace_headers(span, request))
                 span.set("status", response.status)
+                if worker and worker.pacer.must_wait():
+                    await worker.pacer.wait()
                 return self._checked(response, request)
         except TransportError:
             self._observe(request.method, 0)
             raise
+        finally:
+            if worker:
+                worker.requests -= 1
 
     async def send(self, request: Request, repeat: Repeat) -> Response:
         """Send a request, with retries as the retry policy and ``repeat`` allow; raises the error of the last try."""

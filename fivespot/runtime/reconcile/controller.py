@@ -351,7 +351,7 @@ class Controller:
                 self._records.clear()
             for begin in self._at_start:
                 begin()
-            self._workers = Workers(self.name, self.workers, self.queue, self._run_paced)
+            self._workers = Workers(self.name, self.workers, self.queue, self._run_key, self._pacer)
             _log.info("controller started", controller=self.name, workers=self.workers, keys=len(self.queue))
             await self._workers.run(self._beside)
         finally:
@@ -366,13 +366,8 @@ class Controller:
         if self._bug is not None:
             raise self._bug
 
-    def _run_paced(self, key: Key, writes: RunWrites) -> Awaitable[None]:
-        self._initial.begin_run(key)
-        return self._pacer.run(self._run_key(key, writes))
-
     async def _run_key(self, key: Key, writes: RunWrites) -> None:
-        if not self.queue.per_turn:
-            return  # the manager has begun to stop while the pacer held this run back
+        self._initial.begin_run(key)
         if self._per_object is not None:
             await self._per_object.end_for_deletion(key, self._own_informer, self._run_limit)
         writes.clear()

@@ -6,7 +6,6 @@ import asyncio
 
 import pytest
 
-from fivespot.runtime.pacer import Pacer
 from fivespot.runtime.turn_budget import TurnBudget
 
 pytestmark = pytest.mark.virtual_time
@@ -97,30 +96,3 @@ async def test_one_task_is_told_to_yield_by_count_or_by_time(seconds_each, turns
             done.append("|")
             await asyncio.sleep(0)
     assert "".join(done) == turns
-
-
-@pytest.mark.parametrize("begun", [False, True])
-async def test_a_run_that_is_cancelled_while_it_is_held_cleans_up_and_holds_up_no_other(begun) -> None:
-    steps = []
-    pacer = Pacer(lambda: float(len(steps)))
-
-    async def work(name):
-        try:
-            if begun:
-                await asyncio.sleep(0)
-        except asyncio.CancelledError:
-            await asyncio.sleep(1)
-            steps.append(f"{name} cleans up")
-            raise
-        steps.append(name)
-
-    async def paced(name):
-        await pacer.run(work(name))
-
-    async with asyncio.TaskGroup() as group:
-        tasks = {name: group.create_task(paced(name)) for name in "abcd"}
-        await asyncio.sleep(0.01)
-        assert steps == ["a"]
-        tasks["b"].cancel()
-    assert tasks["b"].cancelled()
-    assert steps == ["a", "c", "d", *["b cleans up"] * begun]
