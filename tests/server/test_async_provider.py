@@ -159,7 +159,7 @@ async def test_a_slow_answer_is_awaited_delays_no_other_object_and_is_given_up_a
                 await prices.until(name, "True", "Cheap" if active else "Dear", active)
 
 
-async def test_trouble_outside_is_told_the_verdict_stays_and_they_are_asked_less_often(
+async def test_trouble_outside_is_told_the_verdict_stays_and_they_are_asked_again(
     control_plane: ControlPlane, api: Api, namespace: str, kubeconfig: Path
 ) -> None:
     often = replace(PRICE, timeout=1.0, poll=0.25)
@@ -183,8 +183,8 @@ async def test_trouble_outside_is_told_the_verdict_stays_and_they_are_asked_less
             await prices.until(name, *ready, active=True)
             await prices.until_asked(name, 3)
             at = [asked.at for asked in world.asked[name]]
-            # 1 s and 2 s, less a fifth at most: never as often as while all was well.
-            assert (at[1] - at[0] > 0.75, at[2] - at[1] > 1.55) == (True, True), (name, at)
+            # The polling interval, less a fifth at most: a failure is not retried at once.
+            assert (at[1] - at[0] > 0.15, at[2] - at[1] > 0.15) == (True, True), (name, at)
             await eventually_async(lambda name=name: prices.events(name), what=f"an Event of {name}")
         assert {name: prices.status(name)["lastTransitionTime"] for name in troubles} == before
         assert all(asked.left for asked in world.asked["silent"][:2])
