@@ -42,8 +42,8 @@ _SETTING_KEY: Final = re.compile(
     r"|bucket|region|zone|project|scheme|protocol|mode|type|provider|driver|engine|version|env|environment)s?$",
     re.IGNORECASE,
 )
-_SETTING_VALUE: Final = re.compile(r"(?:\w+://|[\w.+-]+@)?[\w.-]{1,253}(?::\d{1,5})?/?")
-"""A name, a mail address, or a host with its scheme and port."""
+_SETTING_VALUE: Final = re.compile(r"(?:\w{1,20}://|[\w.+-]{1,64}@)?[\w.-]{1,253}(?::\d{1,5})?/?")
+"""A name, a mail address, or a host with its scheme and port. The bounds keep the next search short."""
 _GENERATED: Final = re.compile(
     r"""[^\W_]{20} | [0-9a-fA-F-]{32}          # a long token, or a UUID
     | ^(?=.*[a-z][A-Z])(?=.*(\d|[A-Z]{2}))     # cases that are mixed as in no name
