@@ -74,7 +74,7 @@ class PacedWorker:
         self.requests = 0
 
     async def run(self, work: Callable[[], Coroutine[Any, Any, None]]) -> None:
-        """Be the task of the worker."""
+        """Run the worker's loop in the current task, and hold it back after each stall."""
         current_worker.set(self)
         await self._drive(work())
 

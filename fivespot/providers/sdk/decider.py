@@ -76,7 +76,7 @@ _Steps = Generator[None, None, Verdict | DecisionFailure]
 class Decider(Generic[Spec]):
     """Calls a provider's functions. They are foreign code: whatever they raise fails one object, and no other.
 
-    :param wake: has an object decided again, whose hung call has returned.
+    :param wake: enqueues a schedule when its hung call has returned.
     """
 
     def __init__(self, provider: Provider[Spec], wake: Callable[[Key], None] | None = None) -> None:

@@ -46,9 +46,9 @@ _LOG_INTERVAL = 60.0
 _FIRST_PASS_POLL = 0.1
 """Seconds between two checks of the first pass of other controllers."""
 
-_FINISH = 5.0
+_RUN_GRACE = 5.0
 """Seconds for which an orderly stop lets runs go on; at most a sixth of the grace period."""
-_FINISH_POLL = 0.02
+_RUN_GRACE_POLL = 0.02
 
 _FLUSH = 2.0
 """Seconds for which a stop waits for pending events to be written."""
@@ -400,11 +400,11 @@ class Manager:
         """Begin no further run, and wait a little for the others. A run that is cut off repeats its effects later."""
         queues = [controller.queue for controller in self.controllers]
         for queue in queues:
-            queue.per_turn = 0
+            queue.per_turn = 0  # it hands out no further key; closing it would cancel the runs
         with suppress(TimeoutError):
-            async with asyncio.timeout(min(_FINISH, self.settings.grace / 6)):
+            async with asyncio.timeout(min(_RUN_GRACE, self.settings.grace / 6)):
                 while any(queue.unfinished() for queue in queues):  # noqa: ASYNC110 - no event tells
-                    await asyncio.sleep(_FINISH_POLL)
+                    await asyncio.sleep(_RUN_GRACE_POLL)
         give_up_hung_calls()
 
     async def _flush_events(self, limit: float) -> None:
