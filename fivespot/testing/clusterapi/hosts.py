@@ -65,7 +65,8 @@ class SimulatedHosts:
     async def _show(self, node: Object, trouble: str) -> None:
         ready = find_condition(node.decode().get("status", {}).get("conditions"), "Ready") or {}
         if ready.get("message", "") != trouble:
-            await set_node_ready(self._context.client, node.key.name, ready=not trouble, now=self._now(), why=trouble)
+            state = None if trouble == _SILENT else not trouble
+            await set_node_ready(self._context.client, node.key.name, ready=state, now=self._now(), why=trouble)
 
     def _on_node(self, change: Change) -> Iterable[Key]:
         return [Key("", address) for address, host in self._hosts.items() if host.node == change.key.name]

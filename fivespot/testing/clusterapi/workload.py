@@ -89,8 +89,8 @@ async def register_node(client: Client, body: dict[str, Any]) -> bool:
     return True
 
 
-async def set_node_ready(client: Client, name: str, *, ready: bool, now: datetime, why: str = "") -> None:
-    """Set the Node's Ready condition, unless the Node was deleted."""
+async def set_node_ready(client: Client, name: str, *, ready: bool | None, now: datetime, why: str = "") -> None:
+    """Set the Node's Ready condition, unless the Node was deleted. None stands for a kubelet that is silent."""
     key = Key("", name)
     try:
         node = await client.get(NODES, key)
@@ -100,9 +100,11 @@ async def set_node_ready(client: Client, name: str, *, ready: bool, now: datetim
         return
 
 
-def _conditions(existing: object, *, ready: bool, now: datetime, why: str = "") -> list[dict[str, Any]]:
+def _conditions(existing: object, *, ready: bool | None, now: datetime, why: str = "") -> list[dict[str, Any]]:
     wanted = [Condition(type_, "False", "KubeletHasSufficient") for type_ in _PRESSURES]
     shown = Condition("Ready", "True", "KubeletReady") if ready else Condition("Ready", "False", "KubeletNotReady", why)
+    if ready is None:
+        shown = Condition("Ready", "Unknown", "NodeStatusUnknown", why)
     conditions = set_conditions(existing, [*wanted, shown], generation=0, now=now)
     # Conditions of Nodes have lastHeartbeatTime and no observedGeneration.
     return [

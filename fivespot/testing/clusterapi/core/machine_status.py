@@ -56,6 +56,7 @@ class NodeState:
     message: str = ""
     volumes: tuple[str, ...] = ()
     unschedulable: bool = False
+    silent: bool = False
     annotations: Mapping[str, str] = field(default_factory=dict)
     labels: Mapping[str, str] = field(default_factory=dict)
 
@@ -118,6 +119,7 @@ def read_node(body: Mapping[str, Any]) -> NodeState:
         name=str(metadata.get("name")),
         uid=str(metadata.get("uid")),
         ready=ready.get("status") == "True",
+        silent=ready.get("status") == "Unknown",
         message=str(ready.get("message") or ready.get("reason") or "no condition Ready yet"),
         volumes=tuple(str(volume.get("name")) for volume in volumes),
         unschedulable=_mapping(body.get("spec")).get("unschedulable") is True,
@@ -218,6 +220,8 @@ def _node_healthy(machine: MachineSnapshot, node: str) -> Condition:
     if machine.node is not None:
         if machine.node.ready:
             return Condition("NodeHealthy", "True", "NodeHealthy")
+        if machine.node.silent:
+            return Condition("NodeHealthy", "Unknown", "NodeHealthyUnknown", f"* Node.Ready: {machine.node.message}")
         return Condition("NodeHealthy", "False", "NodeNotHealthy", f"* Node.Ready: {machine.node.message}")
     if node:
         return Condition(
