@@ -50,7 +50,8 @@ class HistoryDetail(ApiModel):
     the number of these hand-backs."""
     period_marks: str | None = None
     """Further outcomes of periods, one a line: the first two words of the period's line, and the letters m for a missed
-    start, i for an interrupted stay, u for a return that was not seen and n for one that was not confirmed."""
+    start, i for an interrupted stay, u for a return that was not seen, n for one that was not confirmed, and q beside
+    n if the host was silent."""
     month_marks: str | None = None
     """Up to 13 months in UTC, one a line: the month, each letter of periodMarks with its count, and s and t with the
     seconds of the second longest start and teardown."""

@@ -108,6 +108,10 @@ class LentServer(ApiModel):
     """The hostID and address that the Machine was made for, as JSON."""
     provider_id: Annotated[str | None, Field(alias="providerID")] = None
     """Identity of a server that a pool has chosen."""
+    stop_time: Timestamp | None = None
+    """Time at which the guard frees the host, as last sent. Absent while the host has no time of its own."""
+    silent_since: Timestamp | None = None
+    """Time from which the cluster has heard nothing of a guarded host."""
 
 
 class HostStatus(LentServer):
@@ -116,9 +120,9 @@ class HostStatus(LentServer):
     guarded: bool | None = None
     """Whether the Machine was created with the guard."""
     doubt: str | None = None
-    """NodeNotReady or NoReceipt: why the hand-back would not be confirmed if the Machine were gone now."""
-    stop_time: Timestamp | None = None
-    """Time at which the guard frees the host, as last sent. Absent while the host has no time of its own."""
+    """NodeNotReady, NoReceipt or HostSilent: why the hand-back would not be confirmed if the Machine were gone now."""
+    stop_time_advanced: Timestamp | None = None
+    """Time at which stopTime last moved earlier. A host that was silent by then has not heard of it."""
     vacated_time: Timestamp | None = None
     """Time at which the host was free, by the guard's receipt."""
     vacated_cause: str | None = None
@@ -132,10 +136,10 @@ class HostStatus(LentServer):
 
 
 class UnconfirmedHandback(LentServer):
-    """A Machine that is gone, and whose jobs may still run."""
+    """A Machine that is gone, and whose server is not known to be free."""
 
     reason: str | None = None
-    """NodeNotReady or NoReceipt."""
+    """NodeNotReady or NoReceipt if jobs may still run; HostSilent if the guard is relied on."""
     since: Timestamp | None = None
     """Time at which the Machine was seen to be gone."""
 
@@ -150,7 +154,8 @@ class ScheduledMachineStatus(ApiModel):
     conditions: Conditions | None = None
     """Ready: settled as wanted. MachineReady: the machine's node is ready. SpotScheduleResolved: the schedule can be
     read. Scheduled: whether a machine is wanted, and who decided. Launchable: the next opening would work. Late:
-    it is not ready, or not gone, in time. HostVacated: what is known of the server itself."""
+    it is not ready, or not gone, in time. HostVacated: what is known of the server itself. StartMissed: why it did
+    not join in its last window."""
     in_schedule: bool | None = None
     """The schedule's verdict, before enabled and killSwitch are considered."""
     ready: bool | None = None
@@ -184,7 +189,8 @@ class ScheduledMachineStatus(ApiModel):
     handback_deadline: Timestamp | None = None
     """Time by which the machine must be gone."""
     host: HostStatus | None = None
-    """Evidence about the server itself. Absent without the guard, unless the node is not Ready."""
+    """Evidence about the server itself. Absent without the guard, unless the node is not Ready or the spec has come to
+    name another server."""
     unconfirmed_handbacks: list[UnconfirmedHandback] | None = None
     """Hand-backs that are not confirmed, oldest first. Each stays until its server has joined again, or until the
     annotation 5spot.finos.org/handback-confirmed has its machineUID."""

@@ -196,6 +196,7 @@ class ConditionType(StrEnum):
     RECLAIM_ARMED = "ReclaimArmed"
     NODE_RETURNED = "NodeReturned"
     HOST_VACATED = "HostVacated"
+    START_MISSED = "StartMissed"
 
 
 class Reason(StrEnum):
@@ -290,10 +291,14 @@ class Reason(StrEnum):
     GUARD_UNSUPPORTED = "GuardUnsupported"
     RECEIPT_RECEIVED = "ReceiptReceived"
     NO_RECEIPT = "NoReceipt"
+    HOST_SILENT = "HostSilent"
     NODE_NOT_READY = "NodeNotReady"
     HANDBACK_NOT_CONFIRMED = "HandbackNotConfirmed"
     HANDBACK_CONFIRMED = "HandbackConfirmed"
     RESERVE_TOO_SHORT = "ReserveTooShort"
+    MISSED_ONCE = "MissedOnce"
+    MISSED_TWICE = "MissedTwice"
+    MISSED_REPEATEDLY = "MissedRepeatedly"
 
 
 class RefusalCode(StrEnum):

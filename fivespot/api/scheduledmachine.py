@@ -372,6 +372,7 @@ COLUMNS: Final = (
     Column("Message", "string", ".status.message", priority=1),
     Column("NotConfirmed", "string", ".status.unconfirmedHandbacks[0].reason"),
     Column("FreeSince", "string", ".status.host.vacatedTime", priority=1),
+    Column("StartMissed", "string", '.status.conditions[?(@.type=="StartMissed")].reason'),
 )
 
 

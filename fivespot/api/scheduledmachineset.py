@@ -148,7 +148,8 @@ class HostTotals(ApiModel):
     months: str | None = None
     """Up to 13 months, in the format of a ScheduledMachine's status.history.months, followed by the
     numbers of status.history.detail.months, the seconds that were enough for a start and for a teardown, and the
-    numbers of pending starts, missed starts, interrupted stays and returns that were not seen."""
+    numbers of pending starts, missed starts, interrupted stays, and returns that were not seen, not confirmed, and
+    silent."""
     name: str | None = None
     """Name of the ScheduledMachine, if they are of one."""
 

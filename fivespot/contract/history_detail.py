@@ -15,7 +15,7 @@ from typing import Annotated, Final, TypeVar
 
 import msgspec
 
-from .history_outcomes import MARKS, Lent, Mark, Return, Start, Stay, Totals
+from .history_outcomes import MARKS, SILENT, Lent, Mark, Return, Start, Stay, Totals
 
 _SECOND: Final = timedelta(seconds=1)
 _WEST: Final = timedelta(hours=12)
@@ -33,7 +33,7 @@ _MONTH_MARKS: Final = r"[0-9]{4}-(?:0[1-9]|1[0-2])(?: [a-z][0-9]{1,9}){1,26}\n"
 
 START_SECONDS: Final = Mark("s", "enough_for_start")
 TEARDOWN_SECONDS: Final = Mark("t", "enough_for_teardown")
-_TOTAL_OF_LETTER: Final = dict([*MARKS.values(), START_SECONDS, TEARDOWN_SECONDS])
+_TOTAL_OF_LETTER: Final = dict([*MARKS.values(), SILENT, START_SECONDS, TEARDOWN_SECONDS])
 
 _Part = TypeVar("_Part", Start, Stay, Return)
 
@@ -213,7 +213,7 @@ def _read_period(words: list[str], letters: str) -> Lent:
     if words[-1].startswith("h"):
         handback = Return.LATE
         late_seconds = None if words[-1] == "h" else int(words[-1][1:])
-    lent = Lent(wanted, ready, ready_until, back, start, stay, handback, late_seconds)
+    lent = Lent(wanted, ready, ready_until, back, start, stay, handback, late_seconds, SILENT.letter in letters)
     if max(lent.end, ready or wanted).year > 9000:
         raise OverflowError("readers add to its instants")
     return lent

@@ -53,7 +53,7 @@ class Return(Enum):
     UNSEEN = auto()
     """It was not seen late, but neither was it seen gone in time."""
     NOT_CONFIRMED = auto()
-    """Its objects were gone in time, but jobs may have gone on running on the server."""
+    """It was not late, but the server is not known to have been free."""
 
 
 Outcome: TypeAlias = Start | Stay | Return
@@ -76,6 +76,8 @@ MARKS: Final[Mapping[Outcome, Mark]] = {
     Return.NOT_CONFIRMED: Mark("n", "unconfirmed_handbacks"),
 }
 """The final outcomes that a period's own line cannot tell. It has the times, and whether they were late."""
+SILENT: Final = Mark("q", "silent_handbacks")
+"""Stands beside the mark of a return that is not confirmed, so that an earlier release still counts that."""
 
 
 class Totals(NamedTuple):
@@ -88,6 +90,7 @@ class Totals(NamedTuple):
     :param enough_for_start: the second longest start of a machine in a month, which one bad night cannot raise above
         the other nights; ``enough_for_teardown`` likewise. Releases up to 0.4.0 kept only the longest, so that stands
         for their months.
+    :param silent_handbacks: the unconfirmed ones for which the guard of a silent host is relied on.
     """
 
     ready_seconds: int = 0
@@ -107,6 +110,7 @@ class Totals(NamedTuple):
     interrupted_stays: int = 0
     unseen_handbacks: int = 0
     unconfirmed_handbacks: int = 0
+    silent_handbacks: int = 0
 
     @classmethod
     def read(cls, line: str) -> Totals:
@@ -135,6 +139,7 @@ class Lent(NamedTuple):
     :param ready_until: when it last ceased to be ready.
     :param back: when its hand-back ended; of a late one, when it was due.
     :param late_seconds: by how much the hand-back was late; None if it was not, or that is not known.
+    :param silent: if its return is not confirmed, the guard of a silent host is relied on.
     """
 
     wanted: datetime
@@ -145,6 +150,7 @@ class Lent(NamedTuple):
     stay: Stay = Stay.NONE
     handback: Return = Return.NONE
     late_seconds: int | None = None
+    silent: bool = False
 
     @property
     def key(self) -> tuple[datetime, datetime | None]:
@@ -160,7 +166,10 @@ class Lent(NamedTuple):
     def marks(self) -> dict[Mark, datetime]:
         """Return the marks of its outcomes, each with the instant in whose month it counts."""
         dated = ((self.start, self.wanted), (self.stay, self.wanted), (self.handback, self.back or self.wanted))
-        return {MARKS[outcome]: instant for outcome, instant in dated if outcome in MARKS}
+        marks = {MARKS[outcome]: instant for outcome, instant in dated if outcome in MARKS}
+        if self.silent and self.handback is Return.NOT_CONFIRMED:
+            marks[SILENT] = self.back or self.wanted
+        return marks
 
     def detail_totals(self) -> list[tuple[datetime, Totals]]:
         """Return what it adds to the totals beyond ``history.months``, each part with the instant at which it does."""

@@ -46,6 +46,8 @@ class Facts(msgspec.Struct, frozen=True, gc=False, kw_only=True):
     :param unwatched: if nothing exists any more, it is not known whether it went in time.
     :param vacated: when the server of the last Machine was free, by its own receipt.
     :param unconfirmed_since: the time of the latest hand-back that is not confirmed.
+    :param silent: the guard is relied on for that hand-back.
+    :param server_in_doubt: one of them concerns the server that it would be lent now.
     """
 
     now: datetime
@@ -66,6 +68,8 @@ class Facts(msgspec.Struct, frozen=True, gc=False, kw_only=True):
     unwatched: bool = False
     vacated: datetime | None = None
     unconfirmed_since: datetime | None = None
+    silent: bool = False
+    server_in_doubt: bool = False
 
 
 def advance(stored: object, facts: Facts) -> dict[str, Any]:
@@ -220,7 +224,11 @@ class _Update:
 
         unconfirmed_since = self._facts.unconfirmed_since
         confirmed = unconfirmed_since is None or unconfirmed_since <= period.wanted
+        if confirmed and self._facts.server_in_doubt and period.ready is None and not counted:
+            # The removal of a failed join neither frees that server nor leaves it in doubt a second time.
+            handed_back = False
         lent = period.judged(back, back=back if handed_back else None, seen_gone=seen_gone, confirmed=confirmed)
+        lent = lent._replace(silent=self._facts.silent)
         if handed_back and not counted:
             history.count(Totals(handbacks=1), now)
         if handed_back and seen_gone:

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import re
-from datetime import datetime
+from datetime import datetime, timedelta
 from enum import Enum
 from typing import Any, Final
 
@@ -58,6 +58,8 @@ _TEARDOWN: Final = frozenset(
 )
 _PAST_THE_DRAIN: Final = _TEARDOWN | {"WaitingForPreTerminateHook"}
 """Reasons of a Machine's condition Deleting."""
+_SILENCE_LAG: Final = {"NodeReadyUnknown": timedelta(), "ConnectionDown": timedelta(minutes=5)}
+"""The reasons of NodeReady for a kubelet and for a whole cluster that are silent, and Cluster API's delay with each."""
 _NAMED: Final = "*"
 """Stands for the name of bootstrap data in the cache."""
 
@@ -196,6 +198,13 @@ class NodeTrouble(msgspec.Struct, frozen=True):
 
     since: datetime | None
     message: str
+    reason: str = ""
+
+    @property
+    def silent_since(self) -> datetime | None:
+        """Since when nothing is heard of the Node; None if its kubelet reports the trouble itself."""
+        lag = _SILENCE_LAG.get(self.reason)
+        return None if lag is None or self.since is None else self.since - lag
 
 
 class MachineView(msgspec.Struct, frozen=True):
@@ -303,8 +312,12 @@ def read_machine(obj: Object) -> MachineView:
         drain_seconds=_drain_seconds(spec),
         taints=len(spec.taints or ()),
         cluster=spec.cluster_name,
-        node_trouble=None if node is None else NodeTrouble(read_instant(node.last_transition_time), node.message),
+        node_trouble=None if node is None else _node_trouble(node),
     )
+
+
+def _node_trouble(condition: _Condition) -> NodeTrouble:
+    return NodeTrouble(read_instant(condition.last_transition_time), condition.message, condition.reason)
 
 
 def _drain_seconds(spec: _MachineSpec) -> int | None:

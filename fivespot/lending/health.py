@@ -20,14 +20,15 @@ from fivespot.contract import (
     PROVIDER_UNREADABLE,
     STATUS_ACTIVE_MISSING,
 )
-from fivespot.contract.late import HANDBACK_OVERDUE, HELD_PAST_CLOSE, NODE_LOST, NOT_READY_IN_TIME
+from fivespot.contract.late import HANDBACK_OVERDUE, HELD_PAST_CLOSE, NODE_LOST, NOT_READY_IN_TIME, TEARDOWN_OVERDUE
 from fivespot.contract.reclaim import Reclaim
 from fivespot.runtime.objects import rfc3339
 
 from .bookings import first_booking
 from .controls import CAUSES, Want
 from .deadline import NO_DEADLINE, Deadline, DeadlineState, reported_deadline
-from .host_status import read_host
+from .host_status import HostStatus
+from .silence import describe_teardown, guard_keeps, runs_no_jobs_after, teardown_due
 from .status import HostCounts, StatedCondition, Status, value_at
 
 WORKLOAD_CONDITIONS: Final = (
@@ -49,11 +50,13 @@ REMARKS: Final = (
 PATIENCE: Final = timedelta(seconds=60)
 """The time that a working controller may take to report a change."""
 NOT_UP: Final = (NOT_READY_IN_TIME, NODE_LOST)
-"""The reasons of ``Late`` for which the cluster lacks the server. With any other, the owner lacks it."""
+"""The reasons of ``Late`` for which the cluster lacks the server."""
+NOT_KEPT_FROM_OWNER: Final = (*NOT_UP, TEARDOWN_OVERDUE)
+"""With any other reason of ``Late``, the owner lacks the server."""
 OUTRANK_SCHEDULE: Final = frozenset(want for want, cause in CAUSES.items() if not cause.by_schedule)
 
 _PHASES: Final = frozenset({*Phase, *CapacityPhase})
-_NOT_CONFIRMED: Final = (Reason.NO_RECEIPT, Reason.NODE_NOT_READY)
+_NOT_CONFIRMED: Final = (Reason.NO_RECEIPT, Reason.NODE_NOT_READY, Reason.HOST_SILENT)
 _SCHEDULE_FAILS: Final = (PROVIDER_NOT_READY, PROVIDER_UNREADABLE)
 _SCHEDULE_MISSING: Final = (PROVIDER_CRD_NOT_INSTALLED, PROVIDER_NOT_FOUND, STATUS_ACTIVE_MISSING)
 
@@ -92,6 +95,7 @@ class Code(StrEnum):
     HOSTS_IN_TROUBLE = "HostsInTrouble"
     NOT_CONFIRMED = "NotConfirmed"
     AT_RISK = "HandbackAtRisk"
+    START_MISSED = "StartMissed"
     UNKNOWN_FIELDS = "UnknownFields"
     HOST_WARNINGS = "HostWarnings"
     HELD = "Held"
@@ -101,6 +105,7 @@ class Code(StrEnum):
 _SEVERITY: Final = {
     Code.NOT_CONFIRMED: Severity.WARNING,
     Code.AT_RISK: Severity.WARNING,
+    Code.START_MISSED: Severity.WARNING,
     Code.UNKNOWN_FIELDS: Severity.WARNING,
     Code.HOST_WARNINGS: Severity.WARNING,
     Code.HELD: Severity.NOTE,
@@ -209,6 +214,8 @@ class Health(NamedTuple):
     :param deadline: as reported, while there is something to hand back.
     :param server_in_use: a machine of another name is on its server.
     :param vacated: when the server was free by its guard's receipt, unless it is wanted again.
+    :param guard: the evidence of a guarded Machine, unless its join broke off.
+    :param teardown_due: when a Machine that is being removed from a server without jobs has stayed too long.
     """
 
     state: State
@@ -221,14 +228,26 @@ class Health(NamedTuple):
     deadline: Deadline = NO_DEADLINE
     server_in_use: bool = False
     vacated: datetime | None = None
+    guard: HostStatus | None = None
+    teardown_due: datetime | None = None
 
     def at(self, now: datetime, schedule: Announced | None) -> Health:
         """Add the problems that only a clock shows. The grade stays, because the health checks have no clock."""
         health = self.with_problem(self.awaited.missed(schedule, now))
+        if (due := self.teardown_due) is not None and due <= now and not self.late_back:
+            health = health.with_problem(Problem(Code.LATE, TEARDOWN_OVERDUE, describe_teardown(due), due))
         if self.deadline.gone_by is None or self.late_back:
             return health
         held = self.problem(Code.HELD) is not None
         return health.with_problem(unreported_lateness(self.deadline, now, held=held))
+
+    def guard_keeps(self, deadline: datetime | None) -> bool:
+        """Whether the server's guard frees it by a deadline, even if no manager runs."""
+        return self.guard is not None and guard_keeps(self.guard, deadline)
+
+    def is_free_by(self, deadline: datetime | None) -> bool:
+        """Whether its Machine is being removed, and may outlast a deadline without harm to the owner."""
+        return self.vacated is not None or (self.teardown_due is not None and self.guard_keeps(deadline))
 
     def with_problem(self, problem: Problem | None) -> Health:
         """Return the verdict with one more problem. Lateness takes the place of the warning that foretold it."""
@@ -237,7 +256,9 @@ class Health(NamedTuple):
         found = {each.code: each for each in (*self.problems, problem)}
         if problem.code is Code.LATE:
             found.pop(Code.AT_RISK, None)
-        return self._replace(problems=tuple(found[code] for code in Code if code in found))
+        # A doubt under another name is newer than any receipt, because a join would have ended it.
+        vacated = None if problem.code is Code.NOT_CONFIRMED else self.vacated
+        return self._replace(vacated=vacated, problems=tuple(found[code] for code in Code if code in found))
 
     def problem(self, code: Code) -> Problem | None:
         return next((each for each in self.problems if each.code is code), None)
@@ -245,13 +266,17 @@ class Health(NamedTuple):
     @property
     def troubles(self) -> list[Problem]:
         """The problems that need attention."""
-        return [each for each in self.problems if each.severity >= Severity.WARNING]
+        troubles = [each for each in self.problems if each.severity >= Severity.WARNING]
+        # A silent host asks for no action, so it must not take the place of a problem that does.
+        return sorted(troubles, key=lambda problem: problem.reason == Reason.HOST_SILENT)
 
     @property
     def distinct_troubles(self) -> list[Problem]:
         """The same without repetitions: a failed creation makes a machine unlaunchable too, in the same words."""
         first: dict[str, Problem] = {}
-        return [each for each in self.troubles if first.setdefault(each.message, each) is each]
+        distinct = [each for each in self.troubles if first.setdefault(each.message, each) is each]
+        fails_now = self.problem(Code.FAILED) or self.problem(Code.NOT_LAUNCHABLE)
+        return [each for each in distinct if not (fails_now and each.code is Code.START_MISSED)]
 
     @property
     def trouble(self) -> Problem | None:
@@ -269,15 +294,26 @@ class Health(NamedTuple):
         return self.state in (State.UP, State.GRACE)
 
     @property
+    def unused(self) -> bool:
+        """Whether no machine of any name is on its server. A receipt tells so before the machine's objects are gone."""
+        return (self.state is State.DOWN or self.vacated is not None) and not self.server_in_use
+
+    @property
     def back(self) -> bool:
-        """Whether its owner is known to have it. A receipt tells so before the machine's objects are gone."""
-        free = self.state is State.DOWN or self.vacated is not None
-        return free and not self.server_in_use and not self.not_confirmed
+        """Whether its owner is known to have it. A doubt that outlasts a receipt is about an earlier server."""
+        return self.unused and (self.vacated is not None or not self.not_confirmed)
 
     @property
     def not_confirmed(self) -> bool:
-        """Whether the cluster's jobs may still run on the server, although its last Machine was removed."""
+        """Whether a server that it has handed back is not known to be free."""
         return self.problem(Code.NOT_CONFIRMED) is not None
+
+    @property
+    def obstacle(self) -> Problem | None:
+        """The reason why it cannot start at all: its schedule is missing, or it is not launchable."""
+        schedule = self.problem(Code.NO_VERDICT)
+        missing = schedule is not None and schedule.reason in _SCHEDULE_MISSING
+        return schedule if missing else self.problem(Code.NOT_LAUNCHABLE)
 
     @property
     def late(self) -> bool:
@@ -286,7 +322,7 @@ class Health(NamedTuple):
     @property
     def late_back(self) -> bool:
         late = self.problem(Code.LATE)
-        return late is not None and late.reason not in NOT_UP
+        return late is not None and late.reason not in NOT_KEPT_FROM_OWNER
 
 
 def health_of(status: Status, generation: int) -> Health:
@@ -309,29 +345,39 @@ def health_of(status: Status, generation: int) -> Health:
     grade = _grade(status, codes, settled=settled) if current else Grade.CHANGING
     awaited = _awaited(status, codes, state) if current else Awaited()
     to_hand_back = status.has_objects or status.condition(CapacityCondition.HANDBACK_COMPLETE).is_false
-    vacated = status.vacated if state in (State.DOWN, State.DRAINING) and not wanted else None
-    deadline = reported_deadline(status) if to_hand_back and vacated is None else NO_DEADLINE
-    server_in_use = bool(status.raw.get("serverInUseBy"))
-    return Health(state, problems, grade, wanted, settled, current, awaited, deadline, server_in_use, vacated)
+    host = status.host
+    vacated = host.vacated_time if host and state in (State.DOWN, State.DRAINING) and not wanted else None
+    teardown = _teardown_due(status, host, state) if host else None
+    harmless = vacated is not None or teardown is not None
+    return Health(
+        state,
+        problems,
+        grade,
+        wanted,
+        settled,
+        current,
+        awaited,
+        deadline=reported_deadline(status) if to_hand_back and not harmless else NO_DEADLINE,
+        server_in_use=bool(status.raw.get("serverInUseBy")),
+        vacated=vacated,
+        guard=host if host and host.guarded and (status.node or not host.doubt) else None,
+        teardown_due=teardown,
+    )
+
+
+def _teardown_due(status: Status, host: HostStatus, state: State) -> datetime | None:
+    deadline = status.handback_deadline
+    if state is not State.DRAINING or not status.has_machine or not runs_no_jobs_after(host, deadline):
+        return None
+    return teardown_due(host, deadline)
 
 
 def with_missed_booking(health: Health, status: Status, reclaims: Sequence[Reclaim], now: datetime) -> Health:
     """Add the lateness for a booking that was made while no manager ran, of which status knows nothing."""
     booking = first_booking(reclaims, now) if reclaims else None
-    if booking is None or not status.has_objects or health.late_back or health.vacated is not None:
+    if booking is None or not status.has_objects or health.late_back or health.is_free_by(booking.start):
         return health
     return health.with_problem(unreported_lateness(Deadline(gone_by=booking.start), now))
-
-
-def doubt_after_deletion(health: Health, status: Status) -> Problem | None:
-    """Return the hand-back that a deleted ScheduledMachine leaves unconfirmed, by its last status.
-
-    The object goes together with its Machine, so that status may have the evidence and not yet the condition.
-    """
-    evidence = read_host(status.raw)
-    if evidence is not None and evidence.doubt:
-        return Problem(Code.NOT_CONFIRMED, evidence.doubt, "jobs may still run on the server")
-    return health.problem(Code.NOT_CONFIRMED)
 
 
 def _awaited(status: Status, codes: set[Code], state: State) -> Awaited:
@@ -373,6 +419,8 @@ def _problems(status: Status) -> Iterator[Problem]:
         yield _from(Code.NOT_CONFIRMED, vacated)
     if late.is_false:
         yield _from(Code.AT_RISK, late)
+    if (missed := status.condition(ConditionType.START_MISSED)).is_true:
+        yield _from(Code.START_MISSED, missed)
     if dropped:
         yield _from(Code.UNKNOWN_FIELDS, launch)
     yield from _waits(status)
@@ -407,7 +455,7 @@ def _problems_of_set(status: Status, counts: HostCounts) -> Iterator[Problem]:
     if in_trouble:
         yield _from(Code.HOSTS_IN_TROUBLE, ready)
     if isinstance(in_doubt := status.raw.get("notConfirmed"), int) and in_doubt:
-        message = f"jobs may still run on {in_doubt} of its servers"
+        message = f"nothing has confirmed the hand-back of {in_doubt} of its servers"
         yield Problem(Code.NOT_CONFIRMED, Reason.HANDBACK_NOT_CONFIRMED, message)
     if notes and not unresolved and not in_trouble:
         yield Problem(Code.HOST_WARNINGS, notes[0].reason, f"{notes[0].name}: {notes[0].message}")

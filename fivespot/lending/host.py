@@ -21,7 +21,7 @@ Without the guard the state is NO_EVIDENCE all night. It becomes NOT_CONFIRMED i
 before its infrastructure was deleted: a provider that cannot reach a server lets its objects go all the same.
 
 Evidence is gathered in ``status.host`` while a Machine exists, and judged once, when it is gone. So a restart of the
-manager loses nothing. :mod:`.host_time` says when the guard acts.
+manager loses nothing. :mod:`.host_time` says when the guard acts, and :mod:`.silence` when it is relied on.
 """
 
 from __future__ import annotations
@@ -33,15 +33,16 @@ from typing import Final
 import msgspec
 
 from fivespot.api import Reason, names
-from fivespot.contract import EffectiveVerdict, Resolution, Resolved, Unresolved
-from fivespot.contract.guard import StopCause
+from fivespot.contract import EffectiveVerdict, Resolution, Resolved, Unresolved, clean
+from fivespot.contract.guard import STOP_NOW, StopCause
 from fivespot.contract.handback import announced_close
-from fivespot.runtime.objects import Head, replace
+from fivespot.runtime.objects import Head, replace, rfc3339
 
 from .cluster_api import MachineView
-from .guard_marks import read_mark, receipt_of, sent_time
+from .guard_marks import GuardMark, read_mark, receipt_of, sent_time
 from .host_status import HostStatus, LentServer, UnconfirmedHandback
 from .servers import Server, read_server
+from .silence import describe_silence, is_relied_on, with_sent_time, with_silence
 from .status import read_instant
 
 _MOST_UNCONFIRMED: Final = 8
@@ -60,7 +61,7 @@ class HostState(Enum):
     VACATED = auto()
     """The guard of the present or last Machine has reported the server free."""
     NOT_CONFIRMED = auto()
-    """A Machine is gone, and its jobs may still run. This outranks what is known of a later Machine."""
+    """A Machine is gone, and its server is not known to be free. This outranks what is known of a later Machine."""
 
 
 class Host(msgspec.Struct, frozen=True):
@@ -110,6 +111,8 @@ class HostFacts(msgspec.Struct, frozen=True, kw_only=True):
     verdict: EffectiveVerdict
     booked_from: datetime | None
     """The first booking as of the last run, which the host has been told of."""
+    due_back: datetime | None = None
+    """The deadline in force, or now if a control wants the server back ahead of its hand-back."""
     settled: frozenset[str]
     """Uids of Machines whose hand-back a person has confirmed, or whose server has joined under another name."""
 
@@ -122,7 +125,7 @@ def follow_host(known: Host, facts: HostFacts) -> Host:
 
     if evidence is not None and _is_gone(evidence, facts):
         if evidence.doubt:
-            unconfirmed = (*unconfirmed, _left_in_doubt(evidence, facts.now))[-_MOST_UNCONFIRMED:]
+            unconfirmed = (*unconfirmed, left_in_doubt(evidence, facts.now))[-_MOST_UNCONFIRMED:]
         evidence = _once_gone(evidence) if machine is None else None
 
     if machine is not None:
@@ -133,9 +136,27 @@ def follow_host(known: Host, facts: HostFacts) -> Host:
     elif evidence is not None:
         evidence = _with_close(evidence, facts)
 
-    if evidence is not None and not (evidence.guarded or evidence.doubt or evidence.window_start):
+    moved = machine is not None and is_on_former_server(machine, facts.server)
+    if evidence is not None and not (evidence.guarded or evidence.doubt or evidence.window_start or moved):
         evidence = None
-    return Host(evidence, tuple(each for each in unconfirmed if each.machine_uid not in facts.settled))
+    standing = (each for each in unconfirmed if each.machine_uid not in facts.settled)
+    return Host(evidence, tuple(_judged_again(each, facts) for each in standing))
+
+
+def is_on_former_server(machine: MachineView, named: Server | None) -> bool:
+    """Whether the spec has come to name another server. Only ``status.host`` then tells where the jobs run."""
+    made_for = read_server(machine.head.annotations.get(names.ANNOTATION_SERVER))
+    return made_for is not None and not made_for.same_as(named)
+
+
+def describe_doubt(handback: UnconfirmedHandback) -> str:
+    """Say which server is not confirmed, and why."""
+    name = read_server(handback.server) or clean(handback.provider_id, 128)
+    server = f"server {name}" if name else "the server"
+    if handback.silent:
+        return f"{server} {describe_silence(handback)}"
+    why = "its guard sent no receipt" if handback.reason == Reason.NO_RECEIPT else "its node was not Ready"
+    return f"jobs may still run on {server}: {why} at the hand-back of {rfc3339(handback.since)}"
 
 
 def with_inherited(known: Host, inherited: tuple[UnconfirmedHandback, ...]) -> Host:
@@ -176,19 +197,33 @@ def _is_gone(evidence: HostStatus, facts: HostFacts) -> bool:
     return facts.machine.head.uid != evidence.machine_uid
 
 
-def _left_in_doubt(evidence: HostStatus, now: datetime) -> UnconfirmedHandback:
+def left_in_doubt(evidence: HostStatus, now: datetime) -> UnconfirmedHandback:
+    """Return the hand-back that the evidence leaves unconfirmed if its Machine is gone now."""
     return UnconfirmedHandback(
         machine_uid=evidence.machine_uid,
         server=evidence.server,
         provider_id=evidence.provider_id,
         reason=evidence.doubt,
         since=now,
+        stop_time=evidence.stop_time if evidence.silent else None,
+        silent_since=evidence.silent_since if evidence.silent else None,
     )
+
+
+def _judged_again(handback: UnconfirmedHandback, facts: HostFacts) -> UnconfirmedHandback:
+    """Stop relying on a silent guard if the server is wanted back before its time. No Machine is left to tell it."""
+    if handback.stop_time is None or facts.due_back is None or handback.stop_time <= max(facts.due_back, facts.now):
+        return handback
+    return replace(handback, reason=Reason.NO_RECEIPT.value, stop_time=None, silent_since=None)
 
 
 def _once_gone(evidence: HostStatus) -> HostStatus:
     """Keep what outlasts a Machine: its receipt, and the window that a replacement belongs to."""
-    return replace(evidence, guarded=evidence.vacated_time is not None, doubt="", stop_time=None)
+    return replace(_without_doubt(evidence), guarded=evidence.vacated_time is not None, stop_time=None)
+
+
+def _without_doubt(evidence: HostStatus) -> HostStatus:
+    return replace(evidence, doubt="", silent_since=None, stop_time_advanced=None)
 
 
 def _gather(evidence: HostStatus | None, machine: MachineView, facts: HostFacts) -> HostStatus:
@@ -200,12 +235,15 @@ def _gather(evidence: HostStatus | None, machine: MachineView, facts: HostFacts)
             machine_uid=machine.head.uid,
             server="" if server is None else server.encode(),
             window_start=None if mark is None else mark.window_start,
+            # This bounds the window until the schedule reports its close, which it may not do before the next one.
+            window_close=None if mark is None else mark.stop_time,
+            stop_time=None if mark is None else sent_time(machine.head),
         )
     if facts.pooled:
         attempted = facts.join_provider_id if facts.join_broke_off else evidence.provider_id
         evidence = replace(evidence, provider_id=machine.provider_id or attempted)
     if mark is not None:
-        return _gather_guarded(evidence, machine, facts)
+        return _gather_guarded(evidence, machine, mark, facts)
     keeps_system = bool(evidence.provider_id) or (server is not None and bool(server.endpoint))
     in_doubt = keeps_system and _was_not_ready(evidence, machine, facts.infrastructure)
     return replace(evidence, doubt=Reason.NODE_NOT_READY.value if in_doubt else "")
@@ -222,7 +260,7 @@ def _was_not_ready(evidence: HostStatus, machine: MachineView, infrastructure: H
     return bool(evidence.doubt) or (since is not None and teardown is not None and since < teardown)
 
 
-def _gather_guarded(evidence: HostStatus, machine: MachineView, facts: HostFacts) -> HostStatus:
+def _gather_guarded(evidence: HostStatus, machine: MachineView, mark: GuardMark, facts: HostFacts) -> HostStatus:
     if _window_is_over(evidence, facts):
         evidence = _without_window(evidence)
     if evidence.vacated_time is not None:
@@ -234,20 +272,42 @@ def _gather_guarded(evidence: HostStatus, machine: MachineView, facts: HostFacts
 
     receipt = receipt_of(machine)
     if receipt is None:
-        # Jobs may run without a Node on the Machine: a restored one lacks it for a while.
-        may_run_jobs = machine.provisioned or facts.join_broke_off or evidence.doubt
-        doubt = Reason.NO_RECEIPT.value if may_run_jobs else ""
-        return replace(evidence, doubt=doubt, stop_time=sent_time(machine.head) if evidence.guarded else None)
+        return _without_receipt(evidence, machine, mark, facts)
 
     # The host's clock is believed between the Machine's creation and now.
     created = read_instant(machine.head.creation_timestamp) or facts.now
     vacated = min(max(receipt.at, created), facts.now)
-    evidence = replace(evidence, doubt="", stop_time=None, vacated_time=vacated, vacated_cause=str(receipt.cause))
+    evidence = replace(_without_doubt(evidence), vacated_time=vacated, vacated_cause=str(receipt.cause))
     in_window = evidence.window_start is not None and evidence.window_start <= vacated
     for_booking = facts.booked_from is not None and facts.booked_from - _FOR_BOOKING <= vacated
     unasked = receipt.cause == StopCause.TAKE_BACK or not (machine.deleting or for_booking)
     evidence = replace(evidence, kept_by_owner=in_window and unasked)
     return _without_window(evidence) if _window_is_over(evidence, facts) else evidence
+
+
+def _without_receipt(evidence: HostStatus, machine: MachineView, mark: GuardMark, facts: HostFacts) -> HostStatus:
+    """Add what the guard has been told, whether the host is silent, and the doubt that follows."""
+    if not evidence.guarded:
+        evidence = replace(evidence, stop_time=None)
+    elif machine.head.labels.get(names.LABEL_STOP_AT) != STOP_NOW:
+        evidence = with_sent_time(evidence, sent_time(machine.head), mark.stop_time, facts.now)
+    evidence = with_silence(evidence, _silent_since(evidence, machine, facts), facts.now)
+    if is_relied_on(evidence, facts.due_back or facts.now):
+        return replace(evidence, doubt=Reason.HOST_SILENT.value)
+    # Jobs may run without a Node on the Machine: a restored one lacks it for a while.
+    may_run_jobs = machine.provisioned or facts.join_broke_off or evidence.doubt
+    return replace(evidence, doubt=Reason.NO_RECEIPT.value if may_run_jobs else "")
+
+
+def _silent_since(evidence: HostStatus, machine: MachineView, facts: HostFacts) -> datetime | None:
+    if machine.node_trouble is None:
+        return None
+    since = machine.node_trouble.silent_since
+    teardown = facts.infrastructure and read_instant(facts.infrastructure.deletion_timestamp)
+    if teardown is None and not machine.tearing_down:
+        return since and min(since, evidence.silent_since or facts.now)
+    # The clean-up stops the kubelet and deletes the Node. From here on only a silence counts that began earlier.
+    return evidence.silent_since or (since if since and teardown and since < teardown else None)
 
 
 def _current_report(facts: HostFacts) -> Resolved | None:

@@ -11,6 +11,8 @@ from typing import Annotated, Any, Final, TypeAlias, TypeVar
 
 import msgspec
 
+from fivespot.api import Reason, names
+
 _Instant: TypeAlias = Annotated[datetime, msgspec.Meta(tz=True)]
 _Word: TypeAlias = Annotated[str, msgspec.Meta(pattern=r"\A[A-Za-z0-9-]{0,64}\Z")]
 _YEARS: Final = range(1970, 9000)
@@ -23,6 +25,8 @@ class LentServer(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True, 
     machine_uid: _Word = msgspec.field(name="machineUID")
     server: str = ""
     provider_id: str = msgspec.field(default="", name="providerID")
+    stop_time: _Instant | None = None
+    silent_since: _Instant | None = None
 
     def __post_init__(self) -> None:
         if any(isinstance(value, datetime) and value.year not in _YEARS for value in msgspec.structs.astuple(self)):
@@ -34,19 +38,29 @@ class HostStatus(LentServer, frozen=True, kw_only=True):
 
     guarded: bool = False
     doubt: _Word = ""
-    stop_time: _Instant | None = None
+    stop_time_advanced: _Instant | None = None
     vacated_time: _Instant | None = None
     vacated_cause: _Word = ""
     window_start: _Instant | None = None
     window_close: _Instant | None = None
     kept_by_owner: bool = False
 
+    @property
+    def silent(self) -> bool:
+        """Whether the host is silent, and its guard is relied on."""
+        return self.doubt == Reason.HOST_SILENT
+
 
 class UnconfirmedHandback(LentServer, frozen=True, kw_only=True):
-    """A Machine that is gone, and whose jobs may still run."""
+    """A Machine that is gone, and whose server is not known to be free."""
 
     reason: _Word
     since: _Instant
+
+    @property
+    def silent(self) -> bool:
+        """Whether the host was silent, and its guard is relied on. Otherwise jobs may still run."""
+        return self.reason == Reason.HOST_SILENT
 
 
 _Entry = TypeVar("_Entry", bound=LentServer)
@@ -63,6 +77,11 @@ def read_unconfirmed(status: Mapping[str, Any]) -> tuple[UnconfirmedHandback, ..
     if not isinstance(stored, list):
         return ()
     return tuple(filter(None, (_read(entry, UnconfirmedHandback) for entry in stored)))
+
+
+def confirmed_uids(annotations: Mapping[str, str]) -> frozenset[str]:
+    """Return the Machines whose hand-back a person has confirmed."""
+    return frozenset(uid.strip() for uid in annotations.get(names.ANNOTATION_CONFIRMED, "").split(","))
 
 
 def _read(stored: object, type_: type[_Entry]) -> _Entry | None:

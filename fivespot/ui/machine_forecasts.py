@@ -18,6 +18,7 @@ from fivespot.lending.server_view import Name, Servers
 from fivespot.runtime import Clock
 from fivespot.runtime.objects import replace
 from fivespot.views.rows import MachineRow, RowOutlook, ScheduleRow, forecast_row, lending_id
+from fivespot.views.rows.model import stamp
 
 from .feed import Feed, Scope
 from .outlook import outlook_id
@@ -124,7 +125,9 @@ class MachineForecasts:
             return row
         server = self._servers.of(name)
         other_names = tuple(lending_id(MACHINES, each.key) for each in server.other_names) if row.owners else ()
-        return replace(row, other_names=other_names, in_doubt=any(server.doubts()))
+        doubts = [doubt.handback for doubt in server.doubts()]
+        silent_since = doubts[-1].silent_since if doubts and all(handback.silent for handback in doubts) else None
+        return replace(row, other_names=other_names, in_doubt=bool(doubts), doubt_silent_since=stamp(silent_since))
 
     def _forget_name(self, row_id: str) -> None:
         if (name := self._names.pop(row_id, None)) is not None:

@@ -8,6 +8,7 @@ from typing import NamedTuple
 
 from fivespot.api import Reason
 from fivespot.lending.health import Code, Health, Problem
+from fivespot.lending.host import describe_doubt
 from fivespot.lending.server_view import Servers, name_of
 from fivespot.runtime import ApiError, Key, Object
 from fivespot.views.reader import ClusterReader
@@ -39,10 +40,12 @@ class OtherDoubts:
             # A user who may read only single objects still gets an answer.
             with suppress(ApiError):
                 self._add(await self._reader.machines(name.key.namespace))
-        reporters = (doubt.reported_by for doubt in self._servers.of(name).doubts())
-        if (other := next((key for key in reporters if key != name.key), None)) is None:
+        doubts = (doubt for doubt in self._servers.of(name).doubts() if doubt.reported_by != name.key)
+        if (worst := min(doubts, key=lambda doubt: doubt.handback.silent, default=None)) is None:
             return None
-        message = f"jobs may still run on server {name.server}: its hand-back by {other} is not confirmed"
+        other, handback = worst
+        state = describe_doubt(handback) if handback.silent else f"jobs may still run on server {name.server}"
+        message = f"{state}: its hand-back by {other} is not confirmed"
         return OtherDoubt(other, Problem(Code.NOT_CONFIRMED, Reason.HANDBACK_NOT_CONFIRMED, message))
 
     def _add(self, machines: Iterable[Object]) -> None:

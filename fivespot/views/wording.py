@@ -27,6 +27,7 @@ _WORDS: Final = {
     Code.HOSTS_IN_TROUBLE: ("hosts in trouble", "has hosts in trouble"),
     Code.NOT_CONFIRMED: ("not confirmed", "is not confirmed to be back"),
     Code.AT_RISK: ("will be late", "will be late"),
+    Code.START_MISSED: ("missed its start", "has missed its start"),
     Code.UNKNOWN_FIELDS: ("not launchable", "is not launchable"),
 }
 """For each problem a label, and what follows the object's name in a sentence."""

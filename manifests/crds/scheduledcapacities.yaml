@@ -538,7 +538,7 @@ spec:
                       periodMarks:
                         description: 'Further outcomes of periods, one a line: the first two words of the period''s
                           line, and the letters m for a missed start, i for an interrupted stay, u for a return
-                          that was not seen and n for one that was not confirmed.'
+                          that was not seen, n for one that was not confirmed, and q beside n if the host was silent.'
                         type: string
                       monthMarks:
                         description: 'Up to 13 months in UTC, one a line: the month, each letter of periodMarks

@@ -914,7 +914,7 @@ spec:
                         description: Up to 13 months, in the format of a ScheduledMachine's status.history.months,
                           followed by the numbers of status.history.detail.months, the seconds that were enough
                           for a start and for a teardown, and the numbers of pending starts, missed starts, interrupted
-                          stays and returns that were not seen.
+                          stays, and returns that were not seen, not confirmed, and silent.
                         type: string
                       name:
                         description: Name of the ScheduledMachine, if they are of one.
@@ -936,7 +936,7 @@ spec:
                           description: Up to 13 months, in the format of a ScheduledMachine's status.history.months,
                             followed by the numbers of status.history.detail.months, the seconds that were enough
                             for a start and for a teardown, and the numbers of pending starts, missed starts, interrupted
-                            stays and returns that were not seen.
+                            stays, and returns that were not seen, not confirmed, and silent.
                           type: string
                         name:
                           description: Name of the ScheduledMachine, if they are of one.

@@ -112,8 +112,8 @@ spec:
         description: ScheduledMachine {{ $labels.namespace }}/{{ $labels.name }} is wanted and was not ready in time.
         runbook: docs/operate/runbooks.md#fivespotmachinestartstuck
     - alert: FivespotMachineNodeLost
-      expr: max by (job, namespace, name) (label_replace(max_over_time(fivespot_machine_late{reason="NodeLost"}[2m]), "namespace",
-        "$1", "exported_namespace", "(.+)"))
+      expr: max by (job, namespace, name) (label_replace(max_over_time(fivespot_machine_late{reason="NodeLost"}[2m]) unless
+        ignoring (reason) max_over_time(fivespot_machine_silent[2m]), "namespace", "$1", "exported_namespace", "(.+)"))
       for: 5m
       labels:
         severity: warning
@@ -122,7 +122,7 @@ spec:
         description: ScheduledMachine {{ $labels.namespace }}/{{ $labels.name }} was ready and is not any more.
         runbook: docs/operate/runbooks.md#fivespotmachinenodelost
     - alert: FivespotMachineRemovalStuck
-      expr: max by (job, namespace, name) (label_replace(max_over_time(fivespot_machine_late{reason="HandbackOverdue"}[2m]),
+      expr: max by (job, namespace, name) (label_replace(max_over_time(fivespot_machine_late{reason=~"HandbackOverdue|TeardownOverdue"}[2m]),
         "namespace", "$1", "exported_namespace", "(.+)")) or (max by (job, namespace, name) (ALERTS{alertname="FivespotMachineRemovalStuck",
         alertstate="firing"}) unless on (job) (fivespot_machines_active and on (job) fivespot_machines_active offset 1m) and
         on (job) max_over_time(fivespot_machines_active[1d]))
@@ -144,8 +144,8 @@ spec:
         description: ScheduledMachine {{ $labels.namespace }}/{{ $labels.name }} is kept by a hold, a pause or a stop.
         runbook: docs/operate/runbooks.md#fivespotmachineheldpastclose
     - alert: FivespotHandbackNotConfirmed
-      expr: max by (job, namespace, name) (label_replace(max_over_time(fivespot_machine_not_confirmed[2m]), "namespace", "$1",
-        "exported_namespace", "(.+)")) or (max by (job, namespace, name) (ALERTS{alertname="FivespotHandbackNotConfirmed",
+      expr: max by (job, namespace, name) (label_replace(max_over_time(fivespot_machine_not_confirmed{reason!="HostSilent"}[2m]),
+        "namespace", "$1", "exported_namespace", "(.+)")) or (max by (job, namespace, name) (ALERTS{alertname="FivespotHandbackNotConfirmed",
         alertstate="firing"}) unless on (job) (fivespot_machines_active and on (job) fivespot_machines_active offset 1m) and
         on (job) max_over_time(fivespot_machines_active[1d]))
       labels:

@@ -241,14 +241,14 @@ Lending:
         summary: A machine does not become ready.
         description: ScheduledMachine {{ $labels.namespace }}/{{ $labels.name }} is wanted and was not ready in time.
       - name: FivespotMachineNodeLost
-        expr: max by (job, namespace, name) (label_replace(max_over_time($metric{reason="NodeLost"}[2m]), $own_namespace))
+        expr: max by (job, namespace, name) (label_replace(max_over_time($metric{reason="NodeLost"}[2m]) unless ignoring (reason) max_over_time(fivespot_machine_silent[2m]), $own_namespace))
         for: 5m
         severity: warning
         summary: A machine has lost its node.
         description: ScheduledMachine {{ $labels.namespace }}/{{ $labels.name }} was ready and is not any more.
       - name: FivespotMachineRemovalStuck
         outlasts_controller: true
-        expr: max by (job, namespace, name) (label_replace(max_over_time($metric{reason="HandbackOverdue"}[2m]), $own_namespace))
+        expr: max by (job, namespace, name) (label_replace(max_over_time($metric{reason=~"HandbackOverdue|TeardownOverdue"}[2m]), $own_namespace))
         severity: warning
         summary: A machine is not given back.
         description: ScheduledMachine {{ $labels.namespace }}/{{ $labels.name }} should be gone and is not.
@@ -269,10 +269,16 @@ Lending:
     alerts:
       - name: FivespotHandbackNotConfirmed
         outlasts_controller: true
-        expr: max by (job, namespace, name) (label_replace(max_over_time($metric[2m]), $own_namespace))
+        expr: max by (job, namespace, name) (label_replace(max_over_time($metric{reason!="HostSilent"}[2m]), $own_namespace))
         severity: warning
         summary: A server is not confirmed to be back.
         description: The cluster's jobs may still run on the server of ScheduledMachine {{ $labels.namespace }}/{{ $labels.name }}.
+
+  - name: fivespot_machine_silent
+    type: gauge
+    labels: [namespace, name]
+    leader: true
+    meaning: 1 for each ScheduledMachine with a Machine whose host is silent, and whose guard knows the deadline; the series exists only for that time.
 
   - name: fivespot_capacity_late
     type: gauge

@@ -88,7 +88,7 @@ def faults(row: Row) -> str:
     if totals.late_handbacks:
         parts.append(f"{totals.late_handbacks} late back" + f" ({_minutes_late(row)} min)" * bool(totals.measured_late))
     if totals.unconfirmed_handbacks:
-        parts.append(f"{totals.unconfirmed_handbacks} not confirmed")
+        parts.append(f"{totals.unconfirmed_handbacks} not confirmed{_silent_share(row)}")
     if totals.unseen_handbacks:
         parts.append(f"{totals.unseen_handbacks} not seen back")
     if row.never_up:
@@ -100,6 +100,10 @@ def faults(row: Row) -> str:
     if totals.interrupted_stays:
         parts.append(f"{totals.interrupted_stays} interrupted")
     return ", ".join(parts)
+
+
+def _silent_share(row: Row) -> str:
+    return f" ({row.totals.silent_handbacks} silent)" if row.totals.silent_handbacks else ""
 
 
 def _share_without(late: int, whole: int) -> str:
@@ -119,6 +123,8 @@ def _notes(report: Report) -> Iterator[str]:
         yield f"The worst is {'/'.join(filter(None, (worst.namespace, worst.name)))}: {faults(worst)}."
     if total.lead_time or total.reserve:
         yield "LEAD TIME and RESERVE are the leadTime and handback.reserve that were enough for all but a worst night."
+    if total.totals.silent_handbacks:
+        yield "A silent server was off or cut off, and its guard knew the deadline. It is neither late nor on time."
     if total.unmeasured:
         yield f"MINUTES LATE lacks {count(total.unmeasured, 'late hand-back')} whose length is not recorded."
     if sum(row.objects for row in report.rows) > total.objects:
@@ -142,7 +148,7 @@ def _cells(row: Row, zone: Zone) -> dict[str, str]:
         "INTERRUPTED": str(totals.interrupted_stays),
         "LATE BACK": str(totals.late_handbacks),
         "MINUTES LATE": _minutes_late(row),
-        "NOT CONFIRMED": str(totals.unconfirmed_handbacks),
+        "NOT CONFIRMED": f"{totals.unconfirmed_handbacks}{_silent_share(row)}",
         "NOT SEEN BACK": str(totals.unseen_handbacks),
         "BACK ON TIME": back_on_time(row),
         "LEAD TIME": _advice(row.lead_time),
@@ -182,4 +188,5 @@ def _values(row: Row) -> dict[str, object]:
         "interruptedStays": totals.interrupted_stays,
         "unseenHandbacks": totals.unseen_handbacks,
         "unconfirmedHandbacks": totals.unconfirmed_handbacks,
+        "silentHandbacks": totals.silent_handbacks,
     }

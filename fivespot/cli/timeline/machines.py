@@ -20,7 +20,7 @@ from fivespot.forecast.lending import Lending, Window, foresee, ruling_of
 from fivespot.forecast.schedules import Schedule
 from fivespot.forecast.situation import Situation, situation_of
 from fivespot.lending.controls import HOLD, Want
-from fivespot.lending.health import health_of, with_missed_booking
+from fivespot.lending.health import Code, health_of, with_missed_booking
 from fivespot.lending.owner_words import RETURN_CODES
 from fivespot.lending.server_view import Servers, read_name
 from fivespot.lending.status import Status, mapping_at, text_at, value_at
@@ -214,11 +214,11 @@ def _invalid_timeouts(body: Mapping[str, Any]) -> list[str]:
 
 
 def _missed_times(body: Mapping[str, Any], situation: Situation, now: datetime) -> list[str]:
-    """Describe what is late, at risk or not confirmed. The table alone would suggest that all goes as planned."""
+    """Describe what is late, at risk, missed or not confirmed. The table alone would suggest that all is well."""
     status = Status(body.get("status"))
     health = health_of(status, value_at(body, "metadata", "generation")).at(now, None)
     health = with_missed_booking(health, status, situation.own.reclaims, now)
-    return [problem_line(problem) for problem in health.problems if problem.code in RETURN_CODES]
+    return [problem_line(problem) for problem in health.problems if problem.code in (*RETURN_CODES, Code.START_MISSED)]
 
 
 def _notes(situation: Situation, status: Status, now: datetime) -> Iterator[str]:

@@ -1,26 +1,30 @@
 """Brings the ledger up to date with the ScheduledMachines: opens, follows and closes cases. Pure.
 
-The verdicts are those of :mod:`fivespot.lending.health`. This module only compares them with what was true before.
+:mod:`.concerns` says what is wrong now, and :mod:`.endings` how a problem is over. This module compares them with what
+was true before.
 """
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterator
+from collections import defaultdict
+from collections.abc import Collection, Iterable, Iterator
 from datetime import datetime, timedelta
 from typing import Final
 
 from msgspec.structs import replace
 
-from fivespot.lending.health import Health, Problem, State, doubt_after_deletion
-from fivespot.lending.owner_words import return_problem
-from fivespot.lending.server_view import Name, Servers
+from fivespot.lending.server_view import Name
+from fivespot.runtime.objects import Key
 
-from .ledger import ENDINGS, Booking, Case, Ledger, News
+from .concerns import Concern, concerns_of, concerns_of_deleted, members_of_failed_sets
+from .endings import ending_of
+from .ledger import ENDINGS, RETURN_PROBLEMS, Booking, Case, Ledger, News
 from .servers import Fleet, WatchedServer
 
 _GIVE_UP_AFTER: Final = timedelta(days=3)
 """For an ending or a lost booking that cannot be delivered. It outlasts a mail server that is away for a weekend."""
-_DETAIL_LENGTH: Final = 240
+_DETAIL_LENGTH: Final = 480
+_URGENCY: Final = {news: rank for rank, news in enumerate(News)}
 
 
 def updated(ledger: Ledger, fleet: Fleet, operators: Collection[str], now: datetime) -> Ledger:
@@ -38,7 +42,7 @@ def updated(ledger: Ledger, fleet: Fleet, operators: Collection[str], now: datet
     ]
     cases = [
         *(_while_stale(case, now) for case in watched if not fleet.is_current(case.namespace)),
-        *_problem_cases([case for case in current if case.booking is None], servers, fleet.index, now),
+        *_problem_cases([case for case in current if case.booking is None], servers, fleet, now),
         *_booking_cases(current, servers, fleet, now),
     ]
     cases = [_without_former_recipients(case, operators) for case in cases]
@@ -49,15 +53,22 @@ def updated(ledger: Ledger, fleet: Fleet, operators: Collection[str], now: datet
 
 
 def _with_doubts_of_deleted(ledger: Ledger, fleet: Fleet, now: datetime) -> list[Case]:
-    """Return the ledger's cases, and one for each object that has just gone with a hand-back that is not confirmed."""
-    cases = {case.id: case for case in ledger.cases}
+    """Return the ledger's cases, and one for each unconfirmed hand-back of an object that has just gone."""
+    cases = _by_key_and_topic(case for case in ledger.cases if case.booking is None)
     for server in fleet.just_deleted.values():
-        doubt = doubt_after_deletion(server.reported_health, server.status)
         # After a broken watch, the last version that was seen may be from long before the deletion.
-        if doubt is not None and server.deleting and not server.moved:
-            case_id = (server.key.namespace, server.key.name, "")
-            cases[case_id] = _with_problem(cases.get(case_id), server, server.reported_health, doubt, now)
-    return list(cases.values())
+        if server.deleting and not server.moved:
+            opened = _open(cases[server.key], server, concerns_of_deleted(server, now), now)
+            cases[server.key] |= opened
+    bookings = [case for case in ledger.cases if case.booking is not None]
+    return [*bookings, *(case for by_topic in cases.values() for case in by_topic.values())]
+
+
+def _by_key_and_topic(cases: Iterable[Case]) -> defaultdict[Key, dict[str, Case]]:
+    found: defaultdict[Key, dict[str, Case]] = defaultdict(dict)
+    for case in cases:
+        found[case.key][case.topic] = case
+    return found
 
 
 def _with_news(case: Case, news: News | None, now: datetime) -> Case:
@@ -69,41 +80,64 @@ def _while_stale(case: Case, now: datetime) -> Case:
     return _with_news(case, None, now) if case.news in ENDINGS else case
 
 
-def _problem_cases(known: list[Case], servers: list[WatchedServer], index: Servers, now: datetime) -> Iterator[Case]:
-    unseen = {case.key: case for case in known}
+def _problem_cases(known: list[Case], servers: list[WatchedServer], fleet: Fleet, now: datetime) -> Iterator[Case]:
+    unseen = _by_key_and_topic(known)
+    of_failed_sets = members_of_failed_sets(fleet.servers.values())
     for server in servers:
-        case = unseen.pop(server.key, None)
+        cases = unseen.pop(server.key, {})
         health = server.health_at(now)
-        problem = return_problem(health)
-        if problem is not None:
-            yield _with_problem(case, server, health, problem, now)
-        elif case is not None:
-            yield replace(_with_news(case, _ending(case, server, health, index), now), mailboxes=server.mailboxes)
-    for case in unseen.values():
-        yield _with_news(case, News.DELETED, now)
+        concerns = concerns_of(server, health, now, set_failed=server.key in of_failed_sets)
+        yield from _open(cases, server, concerns, now).values()
+        for case in cases.values():
+            ended = _with_news(case, ending_of(case, server, health, fleet.index), now)
+            if case.problem in RETURN_PROBLEMS:
+                yield replace(ended, mailboxes=server.mailboxes)
+            else:
+                yield replace(ended, address=server.address)
+    for cases in unseen.values():
+        for case in cases.values():
+            yield _with_news(case, News.DELETED if case.problem in RETURN_PROBLEMS else News.RETIRED, now)
 
 
-def _with_problem(case: Case | None, server: WatchedServer, health: Health, problem: Problem, now: datetime) -> Case:
-    news = News(problem.code)
-    due = health.deadline.gone_by
-    if news is News.LATE and (due is None or due > now):
-        # A shutdown without a deadline, or a booking that status does not know of, is late since the problem began.
-        due = problem.since
-    address = server.address
-    if news is News.NOT_CONFIRMED:
-        address = server.unconfirmed_addresses or address
+def _open(known: dict[str, Case], server: WatchedServer, concerns: Iterable[Concern], now: datetime) -> dict[str, Case]:
+    """Return a case for the most urgent concern of each topic, and take the cases that go on out of ``known``."""
+    cases: dict[str, Case] = {}
+    for concern in sorted(concerns, key=lambda concern: _URGENCY[concern.news]):
+        if concern.topic in cases:
+            continue
+        before = known.get(concern.topic) or next((case for case in known.values() if _goes_on(case, concern)), None)
+        if before is not None:
+            del known[before.topic]
+        case = _with_concern(before, server, concern, now)
+        cases[case.topic] = case
+    return cases
+
+
+def _goes_on(case: Case, concern: Concern) -> bool:
+    """Whether a concern is the problem of a case although the topic differs."""
+    if concern.news is News.NOT_CONFIRMED:
+        # Release 0.5.0 has told of the oldest hand-back only.
+        return not case.topic and case.news in RETURN_PROBLEMS
+    if not {case.problem, concern.news} <= {News.LATE, News.AT_RISK}:
+        return False
+    # The Machine was replaced before the same deadline, or only its other objects are left.
+    return case.due == concern.due or (not concern.topic and case.news is case.problem)
+
+
+def _with_concern(case: Case | None, server: WatchedServer, concern: Concern, now: datetime) -> Case:
     return Case(
         namespace=server.key.namespace,
         name=server.key.name,
         uid=server.uid,
-        news=news,
-        since=case.since if case is not None and case.news is news else now,
-        address=address,
+        topic=concern.topic or (case.topic if case is not None else ""),
+        news=concern.news,
+        since=case.since if case is not None and case.news is concern.news else now,
+        address=concern.address,
         owners=server.owners,
-        mailboxes=server.mailboxes,
-        problem=news,
-        due=due,
-        detail=_shortened(problem.message),
+        mailboxes=server.mailboxes if concern.news in RETURN_PROBLEMS else (),
+        problem=concern.news,
+        due=concern.due,
+        detail=_shortened(concern.detail),
         status_checksum=server.status_checksum,
         history_since=server.history_since,
         told=case.told if case is not None else {},
@@ -114,24 +148,6 @@ def _shortened(message: str) -> str:
     if len(message) <= _DETAIL_LENGTH:
         return message
     return f"{message[:_DETAIL_LENGTH].rsplit(' ', 1)[0]} …"
-
-
-def _ending(case: Case, server: WatchedServer, health: Health, index: Servers) -> News | None:
-    """Return how a problem has ended that the server no longer has; None while that is not known."""
-    # Under a dead controller a missed booking expires, and the problem with it, although nothing has happened.
-    if server.status_checksum == case.status_checksum or not health.current:
-        return None
-    if health.state is State.UP and health.wanted:
-        return News.RISK_OVER if case.problem is News.AT_RISK else News.LENT_AGAIN
-    if not health.back:
-        return None
-    if server.uid != case.uid:
-        # An object that was created anew under the same name knows nothing of the hand-back that went wrong.
-        return News.DELETED
-    doubt_was_erased = case.problem is News.NOT_CONFIRMED and case.history_since not in ("", server.history_since)
-    if doubt_was_erased or any(index.of(server.name).doubts()):
-        return None
-    return News.BACK
 
 
 def _booking_cases(known: list[Case], servers: list[WatchedServer], fleet: Fleet, now: datetime) -> Iterator[Case]:

@@ -33,14 +33,26 @@ class News(StrEnum):
     LATE = Code.LATE.value
     NOT_CONFIRMED = Code.NOT_CONFIRMED.value
     AT_RISK = Code.AT_RISK.value
+    MANAGER_AWAY = "ManagerAway"
+    TEARDOWN_STUCK = "TeardownStuck"
+    CANNOT_START = "CannotStart"
+    NOT_JOINING = "NotJoining"
     BOOKING_LOST = "BookingLost"
     DELETED = "Deleted"
     LENT_AGAIN = "LentAgain"
     RISK_OVER = "RiskOver"
     BACK = "Back"
+    MANAGER_BACK = "ManagerBack"
+    TORN_DOWN = "TornDown"
+    CAN_START = "CanStart"
+    JOINED = "Joined"
+    RETIRED = "Retired"
 
 
-ENDINGS: Final = frozenset({News.DELETED, News.LENT_AGAIN, News.RISK_OVER, News.BACK})
+RETURN_PROBLEMS: Final = frozenset({News.LATE, News.NOT_CONFIRMED, News.AT_RISK})
+"""The problems of which owners hear too."""
+_OPERATORS_PROBLEMS: Final = frozenset({News.MANAGER_AWAY, News.TEARDOWN_STUCK, News.CANNOT_START, News.NOT_JOINING})
+ENDINGS: Final = frozenset(News) - RETURN_PROBLEMS - _OPERATORS_PROBLEMS - {News.BOOKING_LOST}
 
 
 class Booking(msgspec.Struct, frozen=True):
@@ -53,7 +65,7 @@ class Booking(msgspec.Struct, frozen=True):
 
 
 class Case(msgspec.Struct, frozen=True, omit_defaults=True):
-    """A problem with a server's return until everybody knows how it ended, or a booking until it expires.
+    """One problem of a server until everybody knows how it ended, or a booking until it expires.
 
     :param news: what is true now. None while there is nothing to say: the outcome is open, or the booking stands.
     :param since: when ``news`` was first seen.
@@ -61,6 +73,7 @@ class Case(msgspec.Struct, frozen=True, omit_defaults=True):
     :param status_checksum: of the status under which that problem was last seen.
     :param history_since: when the history in that status began. A status that is erased begins a new one.
     :param told: the problem of which each recipient has heard last. An ending that leaves no doubt removes the entry.
+    :param topic: tells the problems of one ScheduledMachine apart. Release 0.5.0 stored one for each, without a topic.
     """
 
     namespace: str
@@ -78,6 +91,7 @@ class Case(msgspec.Struct, frozen=True, omit_defaults=True):
     history_since: str = ""
     booking: Booking | None = None
     told: dict[str, News] = {}
+    topic: str = ""
 
     @property
     def key(self) -> Key:
@@ -85,7 +99,7 @@ class Case(msgspec.Struct, frozen=True, omit_defaults=True):
 
     @property
     def id(self) -> tuple[str, str, str]:
-        return self.namespace, self.name, self.booking.annotation if self.booking else ""
+        return self.namespace, self.name, self.booking.annotation if self.booking else self.topic
 
     @property
     def ends_in_doubt(self) -> bool:

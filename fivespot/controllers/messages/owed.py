@@ -57,6 +57,11 @@ class Owed(NamedTuple):
 def owed_to_operators(ledger: Ledger, destination: str, now: datetime) -> Iterator[Owed]:
     """Yield the message that is due at one of the operators' destinations, if there is one."""
     untold = [case for case in ledger.cases if case.booking is None and _is_untold(case, destination, now)]
+    # A manager that stays away misses one deadline after another.
+    known_away = {
+        case.namespace for case in ledger.cases if case.news is case.told.get(destination) is News.MANAGER_AWAY
+    }
+    untold = [case for case in untold if case.news is not News.MANAGER_AWAY or case.namespace not in known_away]
     if _is_due(ledger, destination, untold, now):
         yield Owed(destination, tuple(untold))
 

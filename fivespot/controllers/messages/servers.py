@@ -10,12 +10,13 @@ from typing import Any, Final
 
 import msgspec
 
-from fivespot.api import names
+from fivespot.api import Reason, names
 from fivespot.contract import clean
+from fivespot.contract.history import Period, read_history
 from fivespot.contract.reclaim import Reclaim, read_reclaims
 from fivespot.lending.bookings import MAX_RECLAIMS
-from fivespot.lending.health import Health, health_of, with_missed_booking
-from fivespot.lending.owner_words import return_problem
+from fivespot.lending.health import Code, Health, health_of, with_missed_booking
+from fivespot.lending.host_status import LentServer, confirmed_uids
 from fivespot.lending.owners import owners_of
 from fivespot.lending.server_view import Name, Servers, read_name
 from fivespot.lending.servers import Server, read_server
@@ -28,6 +29,8 @@ _MOST_BOOKINGS: Final = 4 * MAX_RECLAIMS
 """Commands keep to the limit, apart from expired reclaims. A tenant with kubectl can write thousands."""
 _MOST_NAMED: Final = 4
 _NAME_BYTES: Final = 80
+_LONG_AGO: Final = datetime.min.replace(tzinfo=UTC)
+_FOR_EVER: Final = datetime.max.replace(tzinfo=UTC)
 
 
 class _Endpoint(msgspec.Struct):
@@ -58,19 +61,20 @@ PROJECTION: Final = Projection.fields("messages", _ScheduledMachine)
 class WatchedServer:
     """One version of a ScheduledMachine.
 
-    :param unconfirmed_addresses: where jobs may still run. The spec may name another address by now.
     :param owners: the users and groups, as a message names them.
     :param mailboxes: the addresses of those owners who get mail.
     :param quiet_until: before this instant, its status gives no cause for a message.
     :param bookings: the reclaims whose authors get mail, each with that address, by the key of their annotation.
     :param moved: clusterctl has copied it to another cluster, and deletes it here.
+    :param confirmed: the uids of the Machines whose hand-back a person has confirmed.
+    :param last_ready: until when it was last lent.
+    :param missed_window: the opening of the last window, if it could have joined in it and did not.
     """
 
     key: Key
     uid: str
     name: Name
     address: str
-    unconfirmed_addresses: str
     owners: str
     mailboxes: tuple[str, ...]
     status: Status
@@ -81,6 +85,14 @@ class WatchedServer:
     bookings: Mapping[str, tuple[Reclaim, str]]
     deleting: bool
     moved: bool
+    confirmed: frozenset[str]
+    set_name: str
+    last_ready: datetime
+    missed_window: datetime | None
+
+    @property
+    def machine_uid(self) -> str:
+        return text_at(self.status.raw, "machineRef", "uid")
 
     @property
     def history_since(self) -> str:
@@ -125,13 +137,12 @@ def read_watched(obj: Object, settings: MessageSettings) -> WatchedServer:
     owners = owners_of(spec)
     reclaims = tuple(read_reclaims(obj.head.annotations))
     name = read_name(obj.head, body)
-    unconfirmed = {_address(read_server(each.server)) or each.provider_id for each in name.unconfirmed}
+    periods = _periods(status)
     return WatchedServer(
         key=obj.key,
         uid=obj.head.uid,
         name=name,
         address=_address(name.server),
-        unconfirmed_addresses=_listed(sorted(unconfirmed - {""})),
         owners=_listed([*owners.users, *(f"group {group}" for group in owners.groups)]),
         mailboxes=tuple(dict.fromkeys(filter(None, map(settings.mailbox_of, owners.users)))),
         status=status,
@@ -146,13 +157,34 @@ def read_watched(obj: Object, settings: MessageSettings) -> WatchedServer:
         },
         deleting=obj.head.deleting,
         moved=names.ANNOTATION_DELETE_FOR_MOVE in obj.head.annotations,
+        confirmed=confirmed_uids(obj.head.annotations),
+        set_name=obj.head.labels.get(names.LABEL_SET, ""),
+        last_ready=max((period.unwanted or _FOR_EVER for period in periods if period.ready), default=_LONG_AGO),
+        missed_window=_missed_window(health, periods),
     )
 
 
+def address_of_lent(lent: LentServer) -> str:
+    """Name the server that a Machine was made for. The spec may name another one by now."""
+    return _address(read_server(lent.server)) or clean(lent.provider_id, _NAME_BYTES)
+
+
 def _quiet_until(health: Health, status: Status) -> datetime:
-    if return_problem(health) is not None or status.unconfirmed:
-        return datetime.min.replace(tzinfo=UTC)
-    return health.deadline.gone_by or datetime.max.replace(tzinfo=UTC)
+    if health.troubles or status.unconfirmed:
+        return _LONG_AGO
+    return health.deadline.gone_by or health.teardown_due or _FOR_EVER
+
+
+def _periods(status: Status) -> list[Period]:
+    history = read_history(status.raw.get("history"))
+    return [] if history is None else [*history.past(), *filter(None, [history.current])]
+
+
+def _missed_window(health: Health, periods: list[Period]) -> datetime | None:
+    missed = health.problem(Code.START_MISSED)
+    if missed is None or missed.reason == Reason.NOT_LAUNCHABLE:
+        return None
+    return max((period.wanted for period in periods if period.unwanted), default=None)
 
 
 def _address(server: Server | None) -> str:

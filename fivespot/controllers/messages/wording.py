@@ -26,11 +26,20 @@ _LABELS: Final = {
     News.LATE: "late",
     News.NOT_CONFIRMED: "not confirmed as back",
     News.AT_RISK: "at risk of being late",
+    News.MANAGER_AWAY: "without a manager",
+    News.TEARDOWN_STUCK: "stuck in the teardown",
+    News.CANNOT_START: "unable to start",
+    News.NOT_JOINING: "failing to join",
     News.BOOKING_LOST: "no longer booked",
     News.DELETED: "deleted from the schedule",
     News.LENT_AGAIN: "lent again",
     News.RISK_OVER: "no longer at risk",
     News.BACK: "back",
+    News.MANAGER_BACK: "managed again",
+    News.TORN_DOWN: "no longer stuck in the teardown",
+    News.CAN_START: "able to start again",
+    News.JOINED: "joining again",
+    News.RETIRED: "no longer scheduled",
 }
 _OWNERS_ENDINGS: Final = {
     News.DELETED: "Its entry was deleted or renamed. Nothing has confirmed that the cluster's jobs have left it.",
@@ -85,14 +94,17 @@ class Wording:
     contact: str = ""
 
     def message(self, owed: Owed) -> Message:
-        groups = {news: cases for news in News if (cases := by_turns(c for c in owed.cases if c.news is news))}
+        groups = {news: cases for news in News if (cases := _cases_with(news, owed))}
         write_section = self._owners_section if owed.to_owner else self._operators_section
         closing = []
         most_urgent = next(iter(groups))
         if most_urgent not in ENDINGS:
             if not owed.to_owner:
                 example = groups[most_urgent][0]
-                closing.append(f"Cause and remedy: kubectl fivespot why {example.name} -n {example.namespace}")
+                why = f"why {example.name} -n {example.namespace}"
+                closing.append(
+                    f"Cause and remedy: kubectl fivespot {'doctor' if most_urgent is News.MANAGER_AWAY else why}"
+                )
                 closing.append("All servers: kubectl fivespot tree -A")
             closing.append(f"Times are in {self.zone.name}.")
         if self.contact:
@@ -107,8 +119,10 @@ class Wording:
     def _operators_section(self, news: News, cases: list[Case]) -> Section:
         heading = f"{_LABELS[news].capitalize()} ({len(cases):,})"
         # Servers of one schedule mostly go wrong in the same way, which is then said once.
-        said_once = news not in ENDINGS and len({case.detail for case in cases[:_MOST_LISTED]}) == 1
+        said_once = news not in ENDINGS and len(set(map(_in_general, cases[:_MOST_LISTED]))) == 1
         if said_once:
+            names_itself = len(cases) > 1 and _in_general(cases[0]) != cases[0].detail
+            heading += f", such as {cases[0].name}" if names_itself else ""
             heading += f": {self._detail(cases[0].detail)}"
         elif news is News.DELETED:
             heading += ": the ScheduledMachine is gone, which does not show that the server is free; check it for jobs"
@@ -150,6 +164,19 @@ class Wording:
         return f"{instant:%H:%M} on {instant:%A} {instant.day} {instant:%B}"
 
 
+def _cases_with(news: News, owed: Owed) -> list[Case]:
+    cases = [case for case in owed.cases if case.news is news]
+    if news in ENDINGS:
+        # Several problems of one server can end together.
+        cases = list({(case.key, case.address): case for case in cases}.values())
+    return by_turns(cases)
+
+
+def _in_general(case: Case) -> str:
+    """Return the detail without the name that the server's objects have."""
+    return case.detail.replace(f" {case.name} ", " ")
+
+
 def _title(groups: dict[News, list[Case]], *, to_owner: bool) -> str:
     # One server can have lost several bookings.
     counts = {news: len({case.key for case in cases}) for news, cases in groups.items()}
@@ -167,7 +194,7 @@ def _title(groups: dict[News, list[Case]], *, to_owner: bool) -> str:
 def _tone(most_urgent: News) -> Tone:
     if most_urgent not in ENDINGS:
         return "failure" if most_urgent is News.LATE else "warning"
-    return "success" if most_urgent in (News.BACK, News.RISK_OVER) else "info"
+    return "info" if most_urgent in (News.DELETED, News.LENT_AGAIN, News.RETIRED) else "success"
 
 
 def _server(case: Case) -> str:

@@ -57,6 +57,8 @@ def build_status(snapshot: Snapshot, plan: Plan, stored: Mapping[str, Any], gene
     counts = _counts(snapshot, census)
     unwanted = sum(not (member.wanted or member.blocked) for _, member in census.listed)
     message = _message(counts, unwanted=unwanted)
+    if missed := sum(member.health.problem(Code.START_MISSED) is not None for _, member in census.listed):
+        message += f", {missed} missed the last start"
     if census.idle:
         message += f", {len(census.idle)} idle until a booking ends"
     conditions = _conditions(snapshot, plan, census, message)

@@ -15,6 +15,7 @@ const KINDS = new Map([
   ["NotLaunchable", { kind: "unlaunchable" }],
   ["NotConfirmed", { kind: "warning", label: "Not confirmed" }],
   ["HandbackAtRisk", { kind: "warning", label: "Will be late" }],
+  ["StartMissed", { kind: "warning", label: "Missed its start" }],
   ["Held", { kind: "held" }],
 ]);
 

@@ -9,6 +9,7 @@ const DAYS_OFFERED = 28;
 /** From midnight, the time before which a lending has to begin to belong to the night, and the latest end of a night. */
 const MORNING = 7 * HOUR;
 const NOON = 12 * HOUR;
+const KEPT_FROM_OWNER = ["HandbackOverdue", "HeldPastClose"];
 const ASK = "Please tell the people who run the cluster.";
 
 export const owns = ({ user, groups }, { owners }) =>
@@ -110,10 +111,27 @@ function receipt(server, { zone, now }) {
   return `The server confirmed that it was free ${zone.plainly(vacated, now, "at")}. ${cleanUp}`;
 }
 
+/** The {title, note} for a guarded server that is switched off or cut off, which needs nobody's help. */
+function silence(server, since, { zone, now }) {
+  const due = server.late === "NodeLost" && server.due_back > now ? ` by ${zone.plainly(server.due_back, now)}` : " on time";
+  return {
+    title: `Silent since ${zone.plainly(since, now)}`,
+    note: `It is switched off or has no network. Its guard ends the lending${due} in any case. To check, run "fivespot-host status" on it.`,
+  };
+}
+
 /** The state of a server in plain words: {tone, title, note, urgency}. */
 export function standing(owned, view) {
   const { zone, now } = view;
   const server = holder(owned, now);
+  const silentSince = owned.in_doubt && !server.lent ? owned.doubt_silent_since : server.silent_since;
+  if (silentSince && !KEPT_FROM_OWNER.includes(server.late)) {
+    return { tone: "off", ...silence(server, silentSince, view), urgency: 2 };
+  }
+  if (server.not_joined && !owned.inDoubt && !KEPT_FROM_OWNER.includes(server.late) && !problemOf(server, "stale")) {
+    const note = server.wanted ? "The cluster has not managed to use it so far, and keeps trying." : "The cluster did not use it this time.";
+    return { tone: "off", title: "Has not joined", note, urgency: 2 };
+  }
   const due = server.back || (owned.inDoubt && server.state === "down") ? null : dueBack(server, now);
   if (due?.promised ? due.at < now : server.late && !server.wanted && !server.back) {
     const at = zone.plainly(due?.promised ? due.at : server.late_since, now, "start");
@@ -124,7 +142,8 @@ export function standing(owned, view) {
   }
   if (owned.inDoubt && !server.lent) return { tone: "late", ...told("NotConfirmed", view), urgency: 0 };
   if (server.back) {
-    return { tone: "up", title: "Yours", note: receipt(server, view) + nextLending(owned, view), urgency: 2 };
+    const former = hasProblem(server, "NotConfirmed") ? " An earlier return, from another address, is not confirmed." : "";
+    return { tone: "up", title: "Yours", note: receipt(server, view) + nextLending(owned, view) + former, urgency: 2 };
   }
   const when = due?.at > now && !server.paused && `${due.promised ? "" : "about "}${zone.plainly(due.at, now)}`;
   if (when && (server.state === "error" || hasProblem(server, "HandbackAtRisk"))) {

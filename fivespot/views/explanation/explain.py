@@ -371,6 +371,7 @@ def _also(status: Status) -> Iterator[Statement]:
     for type_, news in (
         (ConditionType.PAUSED, ("True",)),
         (ConditionType.HOST_VACATED, ("True", "False", "Unknown")),
+        (ConditionType.START_MISSED, ("True",)),
         (ConditionType.LAUNCHABLE, ("False", "Unknown")),
         (ConditionType.CALENDAR_ENDING, ("True",)),
         (ConditionType.UP_TO_DATE, ("False", "Unknown")),

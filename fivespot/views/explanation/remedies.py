@@ -55,6 +55,7 @@ def remedies(evaluated: Evaluated) -> Iterator[Remedy]:
     yield from _machine(evaluated)
     yield from _lateness(evaluated)
     yield from _launch(evaluated)
+    yield from _missed_start(evaluated)
     yield from _manager(evaluated)
 
 
@@ -74,7 +75,9 @@ def _confirmations(evaluated: Evaluated) -> Iterator[Remedy]:
     head = evaluated.snapshot.head
     for handback in evaluated.reported.unconfirmed:
         server = server_of_handback(handback)
-        if handback.reason == Reason.NO_RECEIPT:
+        if handback.silent:
+            check = f"its next join ends this; to end it sooner, run fivespot-host status on {server}"
+        elif handback.reason == Reason.NO_RECEIPT:
             check = f"run fivespot-host status on {server}, and {TAKE_BACK_COMMAND} if it is still lent"
         else:
             check = f"look with ps on {server}"
@@ -281,6 +284,9 @@ def _lateness(evaluated: Evaluated) -> Iterator[Remedy]:
         yield Remedy("Reclaim", "to take the machine back without its schedule", reclaim)
     if snapshot.machine is None or evaluated.plan.settled or evaluated.plan.paused or evaluated.plan.stopped:
         return
+    if (evidence := snapshot.host.evidence) is not None and evidence.silent:
+        # A new Machine could not reach the server either.
+        return
     if reason in (NOT_READY_IN_TIME, NODE_LOST) and not snapshot.machine.deleting and not evaluated.plan.want.down:
         yield Remedy(
             "DeleteMachine",
@@ -294,6 +300,16 @@ def _lateness(evaluated: Evaluated) -> Iterator[Remedy]:
             "a GitOps tool undoes it if its manifest has killSwitch)",
             f"kubectl -n {snapshot.head.namespace} patch {_OWN} {snapshot.head.name} {_KILL}{_SURVIVES_FLUX}",
         )
+
+
+def _missed_start(evaluated: Evaluated) -> Iterator[Remedy]:
+    head, missed = evaluated.snapshot.head, evaluated.status.condition(ConditionType.START_MISSED)
+    if not missed.is_true or missed.reason == Reason.NOT_LAUNCHABLE or not evaluated.plan.want.down or head.deleting:
+        return
+    owner = head.labels.get(names.LABEL_SET)
+    advice = "it tries again in its next window, so repair the server or its login by then; if the spec is wrong"
+    target = f"sms {owner}" if owner else f"{_OWN} {head.name}"
+    yield Remedy("RepairStart", advice, f"kubectl -n {head.namespace} edit {target}")
 
 
 def _launch(evaluated: Evaluated) -> Iterator[Remedy]:

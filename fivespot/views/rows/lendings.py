@@ -9,7 +9,7 @@ from typing import Any, Final, Literal
 
 import msgspec
 
-from fivespot.api import ConditionType, names
+from fivespot.api import ConditionType, Reason, names
 from fivespot.contract.reclaim import Reclaim, deciding
 from fivespot.controllers.scheduledmachine import server_named
 from fivespot.forecast.lending import usual_shutdown
@@ -154,6 +154,8 @@ def _state_fields(head: Head, status: Status, health: Health) -> dict[str, Any]:
         "lent": health.lent,
         "back": health.back,
         "vacated": stamp(health.vacated),
+        "silent_since": stamp(_silent_since(status, health)),
+        "not_joined": _has_not_joined(status, health),
         "ready": status.ready,
         "cleanup": stamp(status.next_cleanup),
         "verdict": health.awaited.verdict,
@@ -168,13 +170,32 @@ def _state_fields(head: Head, status: Status, health: Health) -> dict[str, Any]:
     return fields
 
 
+def _silent_since(status: Status, health: Health) -> datetime | None:
+    if health.guard is not None and health.guard.silent:
+        return health.guard.silent_since
+    doubt = health.problem(Code.NOT_CONFIRMED)
+    if doubt is None or doubt.reason != Reason.HOST_SILENT or health.vacated or status.node:
+        return None
+    return next((handback.silent_since for handback in reversed(status.unconfirmed)), None)
+
+
+def _has_not_joined(status: Status, health: Health) -> bool:
+    if status.node or status.target:
+        return False
+    if health.state is State.DRAINING:
+        return health.teardown_due is not None and health.vacated is None
+    broke_off = (host := status.host) is not None and bool(host.doubt)
+    return health.state is State.STARTING and not broke_off and any(map(health.problem, (Code.LATE, Code.FAILED)))
+
+
 def _problem_fields(health: Health) -> dict[str, Any]:
     if not health.problems:
         return {}
     late = health.problem(Code.LATE)
     lateness = late or health.problem(Code.AT_RISK)
     obstacle = health.problem(Code.NOT_LAUNCHABLE)
-    problems = (RowProblem(each.code, each.severity.name.lower(), _shortened(each.message)) for each in health.problems)
+    by_urgency = dict.fromkeys((*health.troubles, *health.problems))
+    problems = (RowProblem(each.code, each.severity.name.lower(), _shortened(each.message)) for each in by_urgency)
     return {
         "problems": tuple(problems),
         "obstacle": _shortened(obstacle.message) if obstacle else "",
@@ -204,7 +225,7 @@ def _due_back(situation: Situation, status: Status, health: Health, now: datetim
     if health.vacated is not None:
         return None
     booking = first_booking(situation.own.reclaims, now) if situation.own.reclaims and status.has_objects else None
-    if booking is None or booking.start is None:
+    if booking is None or booking.start is None or health.is_free_by(booking.start):
         return health.deadline.gone_by
     return min(booking.start, health.deadline.gone_by or booking.start)
 

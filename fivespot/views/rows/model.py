@@ -72,6 +72,7 @@ class MachineRow(_Row, frozen=True, tag="machine"):
     :param address: of the server. The page gets nothing else of an embedded spec.
     :param other_names: for a machine with owners, the ids of the rows that name the same server.
     :param in_doubt: a hand-back of its server is not confirmed, under whichever name.
+    :param doubt_silent_since: since when that server is silent, if its guard is relied on for all those hand-backs.
     :param set: the ScheduledMachineSet that it is a member of.
     :param entered: the beginning of ``state``, for where ``past`` does not have it.
     :param held_until: the end of its hold, unless the stop or the Cluster's pause keeps it too.
@@ -79,6 +80,8 @@ class MachineRow(_Row, frozen=True, tag="machine"):
     :param due_back: the deadline of what is lent now, also for a booking that no controller has reported yet.
     :param shutdown_end: when the grace period or drain that is under way ends with the machine gone, at the longest.
     :param vacated: when the server was free, by its guard's receipt.
+    :param silent_since: since when its host is silent, if the guard is relied on.
+    :param not_joined: its start has failed so far, and nothing suggests that jobs run on the server.
     :param forecast: the id of its :class:`RowForecast`.
     :param seen: what no status keeps, as far as this process saw it; the feed sets it.
     """
@@ -121,6 +124,7 @@ class MachineRow(_Row, frozen=True, tag="machine"):
     address: str = ""
     other_names: tuple[str, ...] = ()
     in_doubt: bool = False
+    doubt_silent_since: int | None = None
     set: str = ""
     entered: int | None = None
     held_since: int | None = None
@@ -129,6 +133,8 @@ class MachineRow(_Row, frozen=True, tag="machine"):
     due_back: int | None = None
     shutdown_end: int | None = None
     vacated: int | None = None
+    silent_since: int | None = None
+    not_joined: bool = False
     forecast: str = ""
     past: msgspec.Raw = NO_PAST
     seen: tuple[tuple[int, str], ...] = ()

@@ -10,7 +10,7 @@ import msgspec
 from fivespot.contract.history import read_history
 from fivespot.contract.history_detail import read_detail
 from fivespot.lending.deadline import Deadline
-from fivespot.lending.health import NOT_UP, Announced, Awaited, Code, Health, unreported_lateness
+from fivespot.lending.health import NOT_KEPT_FROM_OWNER, Announced, Awaited, Code, Health, unreported_lateness
 from fivespot.lending.status import Status
 
 from .model import MachineRow, Row, RowProblem, ScheduleRow
@@ -59,7 +59,7 @@ def first_missed_deadline(status: Status, health: Health) -> datetime | None:
 
 
 def _with_unreported_lateness(row: MachineRow, now: datetime) -> MachineRow:
-    late_back = row.late and row.late not in NOT_UP
+    late_back = row.late and row.late not in NOT_KEPT_FROM_OWNER
     if late_back or row.due_back is None or now.timestamp() < row.due_back:
         return row
     late = unreported_lateness(Deadline(gone_by=_instant(row.due_back)), now, held=row.paused)

@@ -1,6 +1,6 @@
 """Decides what a host's guard is told, and how long its receipt is awaited (contract B18). Pure.
 
-Cluster API never times a hook out. So ours is set only with our own deletion, the end of the wait is kept in the hook
+Cluster API never times a hook out. So ours is set only with our own deletion, the shortest wait is kept in the hook
 itself, and every way in which this controller lets go of a Machine removes it.
 
 Its webhook sees a patch of a Machine, but no deletion. While it is away, the deletion waits briefly for the hook: an
@@ -17,6 +17,7 @@ from fivespot.contract.guard import RECEIPT_WAIT, STOP_NOW, time_label
 from fivespot.lending.child_kinds import REMOTE_MACHINE
 from fivespot.lending.cluster_api import MachineView
 from fivespot.lending.controls import Drain, Want
+from fivespot.lending.deadline import DeadlineState, booking_terms
 from fivespot.lending.guard_marks import sent_time
 from fivespot.lending.host_status import read_host
 from fivespot.lending.host_time import host_time
@@ -138,7 +139,16 @@ def _follow_hook(snapshot: Snapshot, plan: Plan, machine: MachineView) -> Announ
     wait_ends = read_instant(machine.head.annotations[_HOOK])
     if wait_ends is None or wait_ends > latest:
         return Announcement(annotations={_HOOK: rfc3339(latest)})
+    wait_ends = max(wait_ends, _start_of_reserve(snapshot, plan) or wait_ends)
     return removal if wait_ends <= snapshot.now else Announcement(wake=unstored_receipt or wait_ends)
+
+
+def _start_of_reserve(snapshot: Snapshot, plan: Plan) -> datetime | None:
+    """B18.6: return until when a hand-back for a deadline can await its receipt; None for any other removal."""
+    for_deadline = plan.want.down and snapshot.deadline.state is DeadlineState.DUE
+    if not for_deadline or snapshot.ruling().drain in _URGENT or (due := snapshot.due_back) is None:
+        return None
+    return due - booking_terms(snapshot.spec.handback).reserve
 
 
 def _receipt_is_stored(snapshot: Snapshot, machine: MachineView) -> bool:

@@ -18,11 +18,13 @@ from fivespot.contract.late import (
     LATE,
     NODE_LOST,
     NOT_READY_IN_TIME,
+    TEARDOWN_OVERDUE,
 )
 from fivespot.lending.cluster_api import Known
 from fivespot.lending.controls import HOLD, PAUSE, STOP, Drain, Want
 from fivespot.lending.deadline import SLACK, DeadlineCause, DeadlineState, planned_deadline
 from fivespot.lending.host import NO_EVIDENCE
+from fivespot.lending.silence import describe_silence, describe_teardown, runs_no_jobs_after, teardown_due
 from fivespot.lending.status import read_instant
 from fivespot.runtime import Condition
 from fivespot.runtime.objects import replace, rfc3339
@@ -87,11 +89,29 @@ def _while_leaving(snapshot: Snapshot, plan: Plan) -> Timeliness:
         # B16.4: the server went back before, so they have no deadline. Under a pause they cannot even reach it.
         return _ON_TIME if snapshot.paused_by_cluster_api else _with_overdue(snapshot, plan, _ON_TIME)
     found = _with_deadline(snapshot, plan, _ON_TIME)
-    if snapshot.host.vacated is not None:
-        # B18.8: the owner has the server. Objects that do not go are reported as a stalled deletion.
-        return found
+    if _owner_has_server_by(snapshot, plan, found.deadline):
+        return _with_overdue_teardown(snapshot, found)
     found = _with_risk(snapshot, plan, found)
     return _with_overdue(snapshot, plan, found)
+
+
+def _owner_has_server_by(snapshot: Snapshot, plan: Plan, deadline: datetime | None) -> bool:
+    """B18.8, B18.14: whether the objects that are left do not keep the server from its owner."""
+    evidence = snapshot.host.evidence
+    if evidence is None or not runs_no_jobs_after(evidence, deadline):
+        return False
+    # A server that has not joined may still do so, until its Machine is deleted.
+    deleted = (plan.machine is not None and plan.machine.deleting) or DeleteMachine in map(type, plan.steps)
+    return deleted or evidence.silent or evidence.vacated_time is not None
+
+
+def _with_overdue_teardown(snapshot: Snapshot, found: Timeliness) -> Timeliness:
+    """B12.7: add whether the Machine of a server that runs no jobs has stayed for an hour past its deadline."""
+    evidence = snapshot.host.evidence
+    due = None if evidence is None else teardown_due(evidence, found.deadline)
+    if due is None or snapshot.now < due:
+        return replace(found, due=due)
+    return replace(found, condition=Condition(LATE, "True", TEARDOWN_OVERDUE, describe_teardown(due)))
 
 
 def _once_gone(snapshot: Snapshot, plan: Plan) -> Timeliness:
@@ -156,6 +176,8 @@ def missed_deadline(snapshot: Snapshot) -> datetime | None:
         return None
     ended_booking = booked_from if booked_from != snapshot.booked else None
     for gone_by in (_superseded_deadline(snapshot), ended_booking):
+        if snapshot.host.vacated is None and runs_no_jobs_after(snapshot.host.evidence, gone_by):
+            continue
         if gone_by is not None and gone_by + SLACK < (snapshot.host.vacated or snapshot.now):
             return gone_by
     return None
@@ -191,6 +213,8 @@ def _judge_start(snapshot: Snapshot, plan: Plan) -> Timeliness:
     since = min(stored.start_requested or _unready_since(snapshot) or now, now)
     if _was_lost(snapshot, plan) or stored.late_reason == NODE_LOST:
         message = f"the machine was ready, and has not been since {rfc3339(since)}"
+        if (evidence := snapshot.host.evidence) is not None and evidence.silent:
+            message = f"the server {describe_silence(evidence)}"
         return Timeliness(Condition(LATE, "True", NODE_LOST, message), start_requested=since)
     due = since + (snapshot.spec.ready_timeout or snapshot.ready_timeout)
     if snapshot.now < due:
@@ -358,6 +382,8 @@ def _with_unreachable_guard(snapshot: Snapshot, found: Timeliness) -> Timeliness
     """B18.5: warn that under a pause of Cluster API nothing drains the Node, and nothing moves the host's time."""
     evidence = snapshot.host.evidence
     if evidence is None or evidence.stop_time is None or not snapshot.paused_by_cluster_api:
+        return found
+    if evidence.vacated_time is not None or evidence.silent or (snapshot.machine and snapshot.machine.drained):
         return found
     warning = f"the host's guard kills its jobs at {rfc3339(evidence.stop_time)}, without a drain"
     if found.condition is not None:

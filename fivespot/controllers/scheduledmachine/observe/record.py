@@ -57,6 +57,7 @@ class Record:
     :ivar counted: the history that the counters include, while a write of a later one may have taken effect unseen.
     :ivar late: the reason for which the machine is late.
     :ivar not_confirmed: the reason for which a hand-back is not confirmed.
+    :ivar silent: its guarded host is silent, and the guard is relied on.
     :ivar unprotected: the reason for which a lent host lacks the emergency reclaim that it asks for.
     """
 
@@ -84,6 +85,7 @@ class Record:
     unlaunchable: str = ""
     late: str = ""
     not_confirmed: str = ""
+    silent: bool = False
     unprotected: str = ""
     transition: Transition | None = None
     counted: object = None

@@ -24,7 +24,8 @@ from fivespot.lending.control_inputs import (
 from fivespot.lending.controls import HOLD, Ruling, Want
 from fivespot.lending.deadline import NO_DEADLINE, Deadline, DeadlineFacts, DeadlineTerms, deadline_of
 from fivespot.lending.former_names import is_former_name
-from fivespot.lending.host import NO_EVIDENCE, Host, HostFacts, follow_host
+from fivespot.lending.host import NO_EVIDENCE, Host, HostFacts, follow_host, is_on_former_server
+from fivespot.lending.host_status import confirmed_uids
 from fivespot.lending.host_time import HostTimeFacts
 from fivespot.lending.ownership import machine_is_ours, machine_is_restored, machine_was_ours
 from fivespot.lending.pause import Pause, pause_in_force
@@ -298,7 +299,10 @@ class Snapshot(msgspec.Struct, frozen=True, dict=True):
 
     def host_with(self, machine: MachineView | None) -> Host:
         """Return what is known of the server given a Machine, which this run may just have created."""
-        if self.stored.host is NO_EVIDENCE and (machine is None or not (machine.node_trouble or machine.guarded)):
+        notable = machine and (
+            machine.node_trouble or machine.guarded or is_on_former_server(machine, self.spec.server)
+        )
+        if self.stored.host is NO_EVIDENCE and not notable:
             return NO_EVIDENCE
         complaint = self.answers.complaint or Complaint()
         made_from = None if machine is None else machine.head.annotations.get(names.ANNOTATION_TEMPLATE_HASH)
@@ -316,9 +320,18 @@ class Snapshot(msgspec.Struct, frozen=True, dict=True):
             schedule=self.world.resolution,
             verdict=self.verdict,
             booked_from=self.stored.booked_from,
-            settled=self.rejoined | {self.head.annotations.get(names.ANNOTATION_CONFIRMED, "")},
+            settled=self.rejoined | confirmed_uids(self.head.annotations),
+            due_back=self.due_back,
         )
         return follow_host(self.stored.host, facts)
+
+    @property
+    def due_back(self) -> datetime | None:
+        """Return the deadline, or now if a control wants the server before the drain for that deadline begins."""
+        deadline = self.deadline
+        if deadline.gone_by is None or self.terms.unwanted_for_booking(deadline.gone_by) <= self.now:
+            return deadline.gone_by
+        return deadline.gone_by if self._ruling(stopped_on_host=False).want.by_schedule else self.now
 
     def host_time_facts(self) -> HostTimeFacts:
         """Return what the host's time depends on while the machine is wanted."""
@@ -437,6 +450,13 @@ class Snapshot(msgspec.Struct, frozen=True, dict=True):
 
     def ruling(self, *, active: bool = True, handing_back: bool = False) -> Ruling:
         """Return what the controls decide. Freezes and pace are the same whatever the schedule says."""
+        stopped = False
+        if (evidence := self.host.evidence) is not None and evidence.vacated_time is not None:
+            # A Machine whose kubelet is stopped for good has to go, even if the window of that stop is over.
+            stopped = evidence.kept_by_owner or (self.machine is not None and not self.machine.deleting)
+        return self._ruling(stopped_on_host=stopped, active=active, handing_back=handing_back)
+
+    def _ruling(self, *, stopped_on_host: bool, active: bool = True, handing_back: bool = False) -> Ruling:
         taken_back = self.others.taken_back
         surroundings = Surroundings(
             stopped=bool(self.stopped),
@@ -447,11 +467,8 @@ class Snapshot(msgspec.Struct, frozen=True, dict=True):
             taken_back_at_once=taken_back is not None and taken_back.at_once,
         )
         own = read_own_controls(self.spec, self.head.annotations)
-        if (evidence := self.host.evidence) is not None and evidence.vacated_time is not None:
-            # A Machine whose kubelet is stopped for good has to go, even if the window of that stop is over.
-            dead_machine = self.machine is not None and not self.machine.deleting
-            if evidence.kept_by_owner or dead_machine:
-                own = msgspec.structs.replace(own, stopped_on_host_until=NO_KNOWN_CLOSE)
+        if stopped_on_host:
+            own = msgspec.structs.replace(own, stopped_on_host_until=NO_KNOWN_CLOSE)
         booked = self.booking is not None and self.unwanted_for(self.booking) <= self.now
         return ruling_at(self.now, own, surroundings, active=active, handing_back=handing_back, booked=booked)
 

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Mapping
-from datetime import datetime
 from typing import Any, Final
 
 from fivespot.api import Reason
@@ -13,7 +12,9 @@ from fivespot.contract.history_update import Facts, added, advance
 from fivespot.contract.late import late_reason
 from fivespot.lending.controls import Want
 from fivespot.lending.deadline import SLACK
+from fivespot.lending.host import left_in_doubt
 from fivespot.lending.servers import read_server
+from fivespot.lending.silence import runs_no_jobs_after
 from fivespot.runtime import Metrics
 
 from ..decide.late import Timeliness
@@ -41,6 +42,10 @@ def with_history(snapshot: Snapshot, plan: Plan, times: Timeliness, status: dict
         exists = False
     host = snapshot.host
     ready_changed = machine.ready_since if machine is not None else None
+    silent = host.evidence is not None and host.evidence.silent
+    last_doubt = host.unconfirmed[-1] if host.unconfirmed else None
+    if host.evidence is not None and silent:
+        last_doubt = left_in_doubt(host.evidence, snapshot.now)
     facts = Facts(
         now=snapshot.now,
         wanted=not plan.want.down,
@@ -48,11 +53,11 @@ def with_history(snapshot: Snapshot, plan: Plan, times: Timeliness, status: dict
         exists=exists,
         late=late_reason(status),
         ready_changed=host.vacated or ready_changed,
-        deadline=stored.handback_deadline,
+        deadline=None if _kept_without_receipt(snapshot) else stored.handback_deadline,
         renewed=machine is not None and machine.head.uid != stored.machine_uid,
         # Leftovers, and a Machine that only status names, do not take back a hand-back that has begun.
         leaving=exists and (machine is None or machine.deleting or DeleteMachine in map(type, plan.steps)),
-        draining=machine is not None and machine.deleting_reason in _DRAINING,
+        draining=machine is not None and (machine.deleting_reason in _DRAINING or (machine.hooked and silent)),
         unwatched=not exists and _unwanted_during_outage(snapshot, plan),
         missed=times.missed is not None,
         returned=times.returned,
@@ -60,21 +65,24 @@ def with_history(snapshot: Snapshot, plan: Plan, times: Timeliness, status: dict
         watched_for=snapshot.leading_for,
         stalled=stored.problem_reason == Reason.DELETION_STALLED,
         vacated=host.vacated or stored.host.vacated,
-        unconfirmed_since=_last_in_doubt(snapshot) if host.unconfirmed else None,
+        unconfirmed_since=None if last_doubt is None else last_doubt.since,
+        silent=last_doubt is not None and last_doubt.silent,
+        server_in_doubt=_server_in_doubt(snapshot),
     )
     status["history"] = advance(stored.history, facts)
     return status
 
 
-def _last_in_doubt(snapshot: Snapshot) -> datetime:
-    """B18.3: return the time of the latest unconfirmed hand-back, or now if the spec's own server is still in doubt.
+def _kept_without_receipt(snapshot: Snapshot) -> bool:
+    """B18.14: whether the server ran no jobs after its deadline, although nothing dates its return."""
+    stored = snapshot.stored
+    has_receipt = snapshot.host.vacated or stored.host.vacated
+    return not has_receipt and runs_no_jobs_after(stored.host.evidence, stored.handback_deadline)
 
-    A server that stays cut off fails its next join. The removal of that Machine does not free it either.
-    """
-    unconfirmed = snapshot.host.unconfirmed
+
+def _server_in_doubt(snapshot: Snapshot) -> bool:
     named = snapshot.spec.server
-    servers = filter(None, (read_server(handback.server) for handback in unconfirmed))
-    return snapshot.now if named is not None and any(map(named.same_as, servers)) else unconfirmed[-1].since
+    return named is not None and any(named.same_as(read_server(each.server)) for each in snapshot.host.unconfirmed)
 
 
 def _unwanted_during_outage(snapshot: Snapshot, plan: Plan) -> bool:
@@ -140,7 +148,7 @@ class HistoryCounters:
             for family, amount in zip(self._families, added(before, after), strict=False):
                 if amount:
                     family.child(namespace).inc(amount)
-            if "unconfirmedHandbacks" in status:
+            if record.silent or "unconfirmedHandbacks" in status:
                 self._unconfirmed.child(namespace).inc(
                     (_unconfirmed_by_month(after) - _unconfirmed_by_month(before)).total()
                 )

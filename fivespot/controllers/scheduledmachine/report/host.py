@@ -3,18 +3,16 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
-from datetime import timedelta
+from datetime import datetime, timedelta
 from typing import Any, Final
 
 import msgspec
 
-from fivespot.api import ConditionType, Reason, names
-from fivespot.contract import clean
+from fivespot.api import ConditionType, Reason
 from fivespot.contract.guard import RECEIPT_WAIT
 from fivespot.contract.handback import Handback
-from fivespot.lending.host import Host, HostState
-from fivespot.lending.host_status import UnconfirmedHandback, read_unconfirmed
-from fivespot.lending.servers import read_server
+from fivespot.lending.host import Host, HostState, describe_doubt, left_in_doubt
+from fivespot.lending.host_status import confirmed_uids, read_unconfirmed
 from fivespot.runtime import Condition
 from fivespot.runtime.objects import rfc3339
 from fivespot.runtime.telemetry import EventNote
@@ -32,13 +30,18 @@ def host_fields(host: Host) -> dict[str, Any]:
     }
 
 
-def host_vacated(host: Host) -> Condition | None:
+def host_vacated(host: Host, now: datetime, *, wanted: bool) -> Condition | None:
     """Return condition HostVacated; None while there is nothing to say."""
     state = host.state
     evidence = host.evidence
-    if state is HostState.NOT_CONFIRMED:
-        message = "; ".join(map(_not_confirmed, host.unconfirmed))
-        return Condition(ConditionType.HOST_VACATED, "Unknown", host.unconfirmed[0].reason, message)
+    doubts = list(host.unconfirmed)
+    if evidence is not None and evidence.silent and not wanted:
+        doubts.append(left_in_doubt(evidence, now))
+    if doubts:
+        # The reason is HostSilent only if no jobs may run on any of the servers.
+        doubts.sort(key=lambda handback: handback.silent)
+        message = "; ".join(map(describe_doubt, doubts))
+        return Condition(ConditionType.HOST_VACATED, "Unknown", doubts[0].reason, message)
     if state is HostState.NO_EVIDENCE or evidence is None:
         return None
     if evidence.vacated_time is not None:
@@ -52,18 +55,22 @@ def host_vacated(host: Host) -> Condition | None:
 
 def host_events(snapshot: Snapshot) -> Iterator[EventNote]:
     """Yield the events for what has changed since status was last written."""
-    reported = {handback.machine_uid for handback in read_unconfirmed(snapshot.stored.raw)}
+    reported = {handback.machine_uid: handback.reason for handback in read_unconfirmed(snapshot.stored.raw)}
     for handback in snapshot.host.unconfirmed:
-        if handback.machine_uid not in reported:
-            yield EventNote(reason=Reason.HANDBACK_NOT_CONFIRMED, message=_not_confirmed(handback), warning=True)
-    if reported and (uid := snapshot.head.annotations.get(names.ANNOTATION_CONFIRMED)) in reported:
+        if handback.reason == reported.get(handback.machine_uid):
+            continue
+        if handback.silent:
+            yield EventNote(reason=Reason.HOST_SILENT, message=describe_doubt(handback), warning=False)
+        else:
+            yield EventNote(reason=Reason.HANDBACK_NOT_CONFIRMED, message=describe_doubt(handback), warning=True)
+    for uid in sorted(reported.keys() & confirmed_uids(snapshot.head.annotations)):
         message = f"a person has confirmed the hand-back of Machine {uid}"
         yield EventNote(reason=Reason.HANDBACK_CONFIRMED, message=message, warning=False)
     terms = snapshot.spec.handback
     short_reserve = snapshot.spec.guarded and terms is not None and terms.reserve < _USUAL_RESERVE
     if short_reserve and snapshot.stored.raw.get("observedGeneration") != snapshot.head.generation:
         message = (
-            f"the guard's receipt is awaited for up to {RECEIPT_WAIT.seconds} s before the teardown, so a hand-back "
+            f"the guard's receipt may take {RECEIPT_WAIT.seconds} s of the reserve, so a hand-back "
             f"may be late: set spec.handback.reserve to {_USUAL_RESERVE.seconds // 60}m or more"
         )
         yield EventNote(reason=Reason.RESERVE_TOO_SHORT, message=message, warning=True)
@@ -72,12 +79,7 @@ def host_events(snapshot: Snapshot) -> Iterator[EventNote]:
 def parting_events(snapshot: Snapshot) -> Iterator[EventNote]:
     """Yield a last Warning for each hand-back whose condition goes with its ScheduledMachine."""
     for handback in snapshot.host.unconfirmed:
-        message = f"{_not_confirmed(handback)}; this object is deleted and reports that no more, so check the server"
+        if handback.silent:
+            continue
+        message = f"{describe_doubt(handback)}; this object is deleted and reports that no more, so check the server"
         yield EventNote(reason=Reason.HANDBACK_NOT_CONFIRMED, message=message, warning=True, once=handback.machine_uid)
-
-
-def _not_confirmed(handback: UnconfirmedHandback) -> str:
-    name = read_server(handback.server) or clean(handback.provider_id, 128)
-    server = f"server {name}" if name else "the server"
-    why = "its guard sent no receipt" if handback.reason == Reason.NO_RECEIPT else "its node was not Ready"
-    return f"jobs may still run on {server}: {why} at the hand-back of {rfc3339(handback.since)}"

@@ -6,11 +6,10 @@ from collections import Counter
 from collections.abc import Callable, Iterable, Mapping
 from typing import Any, Final
 
-from fivespot.api import ConditionType
+from fivespot.api import ConditionType, Reason
 from fivespot.contract import PROVIDER_CRD_NOT_INSTALLED, Resolved, Unreadable
 from fivespot.contract.late import late_reason
 from fivespot.lending.controls import Want
-from fivespot.lending.host_status import read_unconfirmed
 from fivespot.runtime import Key, Metrics, Records, find_condition
 
 from ..decide.plan import Plan
@@ -84,6 +83,13 @@ class MachineMetrics:
             leader_only=True,
         )
         metrics.reading(
+            "fivespot_machine_silent",
+            "1 for each Machine whose host is silent, and whose guard knows the deadline.",
+            ("namespace", "name"),
+            lambda: [((key.namespace, key.name), 1.0) for key, record in records.items() if record.silent],
+            leader_only=True,
+        )
+        metrics.reading(
             "fivespot_machine_unprotected",
             "1 for each lent host whose emergency reclaim does not work.",
             ("namespace", "name", "reason"),
@@ -131,8 +137,9 @@ class MachineMetrics:
     def judged(self, record: Record, plan: Plan, status: Mapping[str, Any]) -> None:
         """Note whether a machine is late, not confirmed, unprotected, or not launchable while its schedule decides."""
         record.late = late_reason(status)
-        unconfirmed = read_unconfirmed(status)
-        record.not_confirmed = unconfirmed[0].reason if unconfirmed else ""
+        vacated = find_condition(status["conditions"], ConditionType.HOST_VACATED) or {}
+        record.not_confirmed = str(vacated.get("reason")) if vacated.get("status") == "Unknown" else ""
+        record.silent = status.get("host", {}).get("doubt") == Reason.HOST_SILENT
         launch = find_condition(status["conditions"], ConditionType.LAUNCHABLE) or {}
         unlaunchable = launch.get("status") == "False" and plan.want.by_schedule
         record.unlaunchable = str(launch.get("reason")) if unlaunchable else ""

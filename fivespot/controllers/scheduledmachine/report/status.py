@@ -30,6 +30,7 @@ from ..observe.snapshot import Child, Snapshot
 from .calendar_end import calendar_warning
 from .history import with_history
 from .host import host_fields, host_vacated
+from .missed_start import start_missed
 
 MESSAGE_LIMIT: Final = 1024
 
@@ -248,7 +249,10 @@ def _conditions(
         ConditionType.UP_TO_DATE: _up_to_date(snapshot, plan.machine),
         ConditionType.PAUSED: _paused(snapshot, plan),
         ConditionType.LATE: late,
-        ConditionType.HOST_VACATED: None if host is NO_EVIDENCE else host_vacated(host),
+        ConditionType.START_MISSED: start_missed(snapshot, plan),
+        ConditionType.HOST_VACATED: (
+            None if host is NO_EVIDENCE else host_vacated(host, snapshot.now, wanted=not plan.want.down)
+        ),
         ConditionType.CALENDAR_ENDING: calendar_warning(snapshot, plan),
         ConditionType.UNSUPPORTED_FIELDS: (
             Condition("UnsupportedFields", "True", "NotActedOn", _unsupported(snapshot))

@@ -616,7 +616,7 @@ spec:
                 description: 'Ready: settled as wanted. MachineReady: the machine''s node is ready. SpotScheduleResolved:
                   the schedule can be read. Scheduled: whether a machine is wanted, and who decided. Launchable:
                   the next opening would work. Late: it is not ready, or not gone, in time. HostVacated: what is
-                  known of the server itself.'
+                  known of the server itself. StartMissed: why it did not join in its last window.'
                 type: array
                 items:
                   description: A condition, as in the Kubernetes API conventions.
@@ -783,7 +783,7 @@ spec:
                 maxLength: 64
               host:
                 description: Evidence about the server itself. Absent without the guard, unless the node is not
-                  Ready.
+                  Ready or the spec has come to name another server.
                 type: object
                 properties:
                   machineUID:
@@ -795,16 +795,27 @@ spec:
                   providerID:
                     description: Identity of a server that a pool has chosen.
                     type: string
+                  stopTime:
+                    description: Time at which the guard frees the host, as last sent. Absent while the host has
+                      no time of its own.
+                    type: string
+                    format: date-time
+                    maxLength: 64
+                  silentSince:
+                    description: Time from which the cluster has heard nothing of a guarded host.
+                    type: string
+                    format: date-time
+                    maxLength: 64
                   guarded:
                     description: Whether the Machine was created with the guard.
                     type: boolean
                   doubt:
-                    description: 'NodeNotReady or NoReceipt: why the hand-back would not be confirmed if the Machine
-                      were gone now.'
+                    description: 'NodeNotReady, NoReceipt or HostSilent: why the hand-back would not be confirmed
+                      if the Machine were gone now.'
                     type: string
-                  stopTime:
-                    description: Time at which the guard frees the host, as last sent. Absent while the host has
-                      no time of its own.
+                  stopTimeAdvanced:
+                    description: Time at which stopTime last moved earlier. A host that was silent by then has not
+                      heard of it.
                     type: string
                     format: date-time
                     maxLength: 64
@@ -836,7 +847,7 @@ spec:
                   again, or until the annotation 5spot.finos.org/handback-confirmed has its machineUID.
                 type: array
                 items:
-                  description: A Machine that is gone, and whose jobs may still run.
+                  description: A Machine that is gone, and whose server is not known to be free.
                   type: object
                   properties:
                     machineUID:
@@ -848,8 +859,20 @@ spec:
                     providerID:
                       description: Identity of a server that a pool has chosen.
                       type: string
+                    stopTime:
+                      description: Time at which the guard frees the host, as last sent. Absent while the host has
+                        no time of its own.
+                      type: string
+                      format: date-time
+                      maxLength: 64
+                    silentSince:
+                      description: Time from which the cluster has heard nothing of a guarded host.
+                      type: string
+                      format: date-time
+                      maxLength: 64
                     reason:
-                      description: NodeNotReady or NoReceipt.
+                      description: NodeNotReady or NoReceipt if jobs may still run; HostSilent if the guard is relied
+                        on.
                       type: string
                     since:
                       description: Time at which the Machine was seen to be gone.
@@ -1085,7 +1108,7 @@ spec:
                       periodMarks:
                         description: 'Further outcomes of periods, one a line: the first two words of the period''s
                           line, and the letters m for a missed start, i for an interrupted stay, u for a return
-                          that was not seen and n for one that was not confirmed.'
+                          that was not seen, n for one that was not confirmed, and q beside n if the host was silent.'
                         type: string
                       monthMarks:
                         description: 'Up to 13 months in UTC, one a line: the month, each letter of periodMarks
@@ -1176,3 +1199,6 @@ spec:
       type: string
       jsonPath: .status.host.vacatedTime
       priority: 1
+    - name: StartMissed
+      type: string
+      jsonPath: .status.conditions[?(@.type=="StartMissed")].reason

@@ -68,7 +68,7 @@ async def test_a_kubelet_that_the_clean_up_stops_raises_no_doubt():
         await night.until(13.2)
         night.host.fail("off")
         await night.until(14.5)
-        assert night.rig.machine_condition("NodeReady")["status"] == "False"
+        assert night.rig.machine_condition("NodeReady")["status"] == "Unknown"
         await night.until(21)
         assert night.vacated is None
 
@@ -210,4 +210,4 @@ async def test_a_server_that_stays_cut_off_is_not_back_on_time_after_its_next_wi
         night.host.fail("cut off")
         await night.until(51)
         assert night.host.running
-        assert night.returns == {"not confirmed": 2}
+        assert night.returns == {"not confirmed": 1}

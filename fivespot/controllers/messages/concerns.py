@@ -1,0 +1,134 @@
+"""Chooses the problems of a server that call for a message (contract G1, G10 to G12). Pure.
+
+The verdicts are those of :mod:`fivespot.lending.health`. Each concern has a topic, and each topic is told by itself, so
+that an old problem hides no new one. The topic of a hand-back is the uid of its Machine.
+"""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Collection, Iterator
+from datetime import datetime, timedelta
+from typing import Final, NamedTuple
+
+from fivespot.api import Reason
+from fivespot.contract.late import NOT_READY_IN_TIME, TEARDOWN_OVERDUE
+from fivespot.lending.health import OUTRANK_SCHEDULE, Code, Health, Problem
+from fivespot.lending.host import describe_doubt, left_in_doubt
+from fivespot.lending.host_status import UnconfirmedHandback
+from fivespot.runtime.objects import Key, rfc3339
+
+from .ledger import News
+from .servers import WatchedServer, address_of_lent
+
+_OBSTACLE_PATIENCE: Final = timedelta(hours=1)
+_ENDLESS_START: Final = timedelta(days=3)
+"""Stands for three missed windows where the schedule does not close."""
+_SMALLEST_SET: Final = 3
+
+
+class Concern(NamedTuple):
+    """A problem that somebody has to hear of.
+
+    :param due: the deadline that it is about, or else its beginning.
+    """
+
+    news: News
+    topic: str
+    address: str
+    detail: str
+    due: datetime | None
+
+
+def concerns_of(server: WatchedServer, health: Health, now: datetime, *, set_failed: bool) -> Iterator[Concern]:
+    """Yield the concerns of a server.
+
+    :param set_failed: it is among those of :func:`members_of_failed_sets`.
+    """
+    if (concern := _present_handback(server, health, now)) is not None:
+        yield concern
+    yield from (_doubt(server, handback) for handback in server.name.unconfirmed if not handback.silent)
+    if server.deleting or server.status.decided_by in OUTRANK_SCHEDULE:
+        return
+    if (obstacle := health.obstacle) is not None:
+        if _has_lasted(obstacle, _OBSTACLE_PATIENCE, now):
+            yield Concern(News.CANNOT_START, "launch", server.address, obstacle.message, obstacle.since)
+    elif (missed := _lasting_miss(server, health, now, set_failed=set_failed)) is not None:
+        yield Concern(News.NOT_JOINING, f"start {server.address}", server.address, missed.message, missed.since)
+
+
+def concerns_of_deleted(server: WatchedServer, now: datetime) -> list[Concern]:
+    """Return the hand-backs that a deleted ScheduledMachine leaves in doubt.
+
+    The object goes together with its Machine, so its last status may have the evidence and not yet the verdict.
+    """
+    handbacks = list(server.name.unconfirmed)
+    if (evidence := server.status.host) is not None and evidence.doubt:
+        handbacks.append(left_in_doubt(evidence, now))
+    return [_doubt(server, handback) for handback in handbacks if not handback.silent]
+
+
+def members_of_failed_sets(servers: Collection[WatchedServer]) -> set[Key]:
+    """Return the members that have missed a window since which no member of their set was ready, if they are enough.
+
+    A member that was booked or disabled in that window counts neither way.
+    """
+    sets: dict[tuple[str, str], list[WatchedServer]] = defaultdict(list)
+    if any(server.missed_window for server in servers):
+        for server in servers:
+            if server.set_name:
+                sets[server.key.namespace, server.set_name].append(server)
+    failed: set[Key] = set()
+    for members in sets.values():
+        last_ready = max(member.last_ready for member in members)
+        missed = [member.key for member in members if member.missed_window and member.missed_window > last_ready]
+        if len(missed) >= _SMALLEST_SET:
+            failed.update(missed)
+    return failed
+
+
+def teardown_topic(server: WatchedServer) -> str:
+    return f"teardown {server.machine_uid}"
+
+
+def _present_handback(server: WatchedServer, health: Health, now: datetime) -> Concern | None:
+    evidence = server.status.host
+    address = (evidence and address_of_lent(evidence)) or server.address
+    due = health.deadline.gone_by
+    if (risk := health.problem(Code.AT_RISK)) is not None:
+        return Concern(News.AT_RISK, server.machine_uid, address, risk.message, due)
+    late = health.problem(Code.LATE)
+    if late is not None and late.reason == TEARDOWN_OVERDUE:
+        detail = f"{late.message}; last reported: {server.status.message}"
+        return Concern(News.TEARDOWN_STUCK, teardown_topic(server), address, detail, late.since)
+    if late is None or not health.late_back:
+        return None
+    if late.since is not None and not server.reported_health.late_back and health.guard_keeps(late.since):
+        detail = (
+            f"no manager has reported on the deadline of {rfc3339(late.since)}. The guards knew that time, and free "
+            "the servers by themselves. Nothing is lent until a manager runs again"
+        )
+        return Concern(News.MANAGER_AWAY, "manager", address, detail, late.since)
+    if due is None or due > now:
+        # A shutdown without a deadline, or a booking that status does not know of, is late since the problem began.
+        due = late.since
+    return Concern(News.LATE, server.machine_uid, address, late.message, due)
+
+
+def _doubt(server: WatchedServer, handback: UnconfirmedHandback) -> Concern:
+    address = address_of_lent(handback) or server.address
+    return Concern(News.NOT_CONFIRMED, handback.machine_uid, address, describe_doubt(handback), handback.since)
+
+
+def _lasting_miss(server: WatchedServer, health: Health, now: datetime, *, set_failed: bool) -> Problem | None:
+    missed = health.problem(Code.START_MISSED)
+    if missed is not None and (set_failed or missed.reason == Reason.MISSED_REPEATEDLY):
+        return missed
+    late = health.problem(Code.LATE)
+    if late is not None and late.reason == NOT_READY_IN_TIME and _has_lasted(late, _ENDLESS_START, now):
+        return late._replace(message=f"{late.message}: {server.status.message}")
+    return None
+
+
+def _has_lasted(problem: Problem, duration: timedelta, now: datetime) -> bool:
+    return problem.since is not None and now - problem.since >= duration

@@ -1,0 +1,62 @@
+"""Tells how a problem has ended that a server no longer has (contract G2). Pure."""
+
+from __future__ import annotations
+
+from fivespot.api import ConditionType, Reason
+from fivespot.lending.controls import Want
+from fivespot.lending.health import Code, Health, State
+from fivespot.lending.server_view import Servers
+
+from .concerns import teardown_topic
+from .ledger import Case, News
+from .servers import WatchedServer
+
+
+def ending_of(case: Case, server: WatchedServer, health: Health, index: Servers) -> News | None:
+    """Return the ending; None while it is not known."""
+    # Under a dead controller a missed booking expires, and the problem with it, although nothing has happened.
+    if server.status_checksum == case.status_checksum or not health.current:
+        return None
+    match case.problem:
+        case News.MANAGER_AWAY:
+            return News.MANAGER_BACK
+        case News.TEARDOWN_STUCK:
+            return None if case.topic == teardown_topic(server) else News.TORN_DOWN
+        case News.CANNOT_START | News.NOT_JOINING if server.status.decided_by == Want.DISABLED:
+            return News.RETIRED
+        case News.CANNOT_START:
+            return News.CAN_START if _can_start(server, health) else None
+        case News.NOT_JOINING:
+            return News.JOINED if server.last_ready > (case.due or case.since) else None
+    return _end_of_handback(case, server, health, index)
+
+
+def _can_start(server: WatchedServer, health: Health) -> bool:
+    unchecked = server.status.condition(ConditionType.LAUNCHABLE).status == "Unknown"
+    # Some refusals show only at a real creation, and would end every morning.
+    missed = health.problem(Code.START_MISSED)
+    unproven = missed is not None and missed.reason == Reason.NOT_LAUNCHABLE
+    return health.obstacle is None and health.problem(Code.NO_VERDICT) is None and not (unchecked or unproven)
+
+
+def _end_of_handback(case: Case, server: WatchedServer, health: Health, index: Servers) -> News | None:
+    in_doubt = any(handback.machine_uid == case.topic for handback in server.name.unconfirmed)
+    former_server = bool(server.address) and case.address != server.address
+    if case.problem is News.NOT_CONFIRMED and former_server and case.topic and case.topic in server.confirmed:
+        return News.BACK
+    if health.late_back or health.problem(Code.AT_RISK):
+        return None
+    if health.state is State.UP and health.wanted:
+        if health.problem(Code.NO_VERDICT) and health.deadline.gone_by is None:
+            # A lost status has forgotten the deadline, which does not end its risk.
+            return None
+        return News.RISK_OVER if case.problem is News.AT_RISK else News.LENT_AGAIN
+    if not health.unused:
+        return None
+    if server.uid != case.uid:
+        # An object that was created anew under the same name knows nothing of the hand-back that went wrong.
+        return News.DELETED
+    doubt_was_erased = case.problem is News.NOT_CONFIRMED and case.history_since not in ("", server.history_since)
+    if in_doubt or doubt_was_erased or any(index.of(server.name).doubts()):
+        return None
+    return News.BACK

@@ -1,0 +1,94 @@
+"""When a guard is relied on although it has sent no receipt (contract B18.14). Pure.
+
+Take a deadline of 07:00, for which the guard was given 06:59:30, and an owner who switches the server off at 20:30.
+
+==========================================================  =====================================================
+Nothing else happens                                        Relied on. Also after a boot, the guard keeps its time.
+At 20:00 the server was booked from 05:00                   Relied on. The guard had half an hour to hear of that.
+At 21:00 it is booked from 05:00, or reclaimed at once      Not relied on: it may only be cut off, and run jobs.
+The server stays on, and its Node is still Ready at 07:00   Not relied on: the guard has failed.
+==========================================================  =====================================================
+"""
+
+from __future__ import annotations
+
+from datetime import datetime, timedelta
+from typing import Final
+
+from fivespot.contract.guard import STOP_AHEAD
+from fivespot.runtime.objects import replace, rfc3339
+
+from .host_status import HostStatus, LentServer
+
+TEARDOWN_PATIENCE: Final = timedelta(hours=1)
+"""How long a Machine may outlast its deadline unreported, if its server runs no jobs."""
+_TIME_TO_HEAR: Final = timedelta(minutes=2)
+"""Covers the label's way to the Node, a slow poll, and the 50 seconds that pass before a Node counts as silent."""
+
+
+def with_sent_time(evidence: HostStatus, sent: datetime | None, first: datetime | None, now: datetime) -> HostStatus:
+    """Follow the host's time, and note when it moves earlier. A guard that misses a later time only stops too soon.
+
+    :param first: the time that came with the bootstrap data. It also reveals a move that status has not recorded.
+    """
+    unrecorded = evidence.stop_time_advanced is None and _is_earlier(sent, first)
+    advanced = unrecorded or _is_earlier(sent, evidence.stop_time)
+    return replace(evidence, stop_time=sent, stop_time_advanced=now if advanced else evidence.stop_time_advanced)
+
+
+def with_silence(evidence: HostStatus, silent_since: datetime | None, now: datetime) -> HostStatus:
+    """Note since when the host is silent. One that comes back needs its time to hear what it has missed."""
+    if silent_since is None and not _has_heard(evidence):
+        evidence = replace(evidence, stop_time_advanced=now)
+    return replace(evidence, silent_since=silent_since)
+
+
+def guard_keeps(evidence: HostStatus, deadline: datetime | None) -> bool:
+    """Whether the guard knows a time by which it frees the server for a deadline."""
+    if not evidence.guarded or evidence.stop_time is None or deadline is None:
+        return False
+    return evidence.stop_time <= deadline and _has_heard(evidence)
+
+
+def is_relied_on(evidence: HostStatus, deadline: datetime | None) -> bool:
+    """Whether the host is silent, and its guard keeps the deadline. A kubelet that outlived its time disproves that."""
+    if evidence.silent_since is None or evidence.stop_time is None:
+        return False
+    return guard_keeps(evidence, deadline) and evidence.silent_since <= evidence.stop_time + STOP_AHEAD
+
+
+def runs_no_jobs_after(evidence: HostStatus | None, deadline: datetime | None) -> bool:
+    """Whether a guarded server is free by a deadline, however long the deletion of its Machine takes."""
+    if evidence is None:
+        return False
+    never_joined = not evidence.doubt and evidence.stop_time_advanced is None
+    return evidence.vacated_time is not None or ((evidence.silent or never_joined) and guard_keeps(evidence, deadline))
+
+
+def teardown_due(evidence: HostStatus, deadline: datetime | None) -> datetime | None:
+    """Return when the Machine of such a server has stayed too long. The next window moves only ``deadline``."""
+    by_guard = evidence.stop_time and evidence.stop_time + STOP_AHEAD
+    first = min(filter(None, (by_guard, deadline)), default=None)
+    return first and first + TEARDOWN_PATIENCE
+
+
+def describe_teardown(due: datetime) -> str:
+    return f"the lending is over, but its Machine was to be gone by {rfc3339(due - TEARDOWN_PATIENCE)}"
+
+
+def describe_silence(server: LentServer) -> str:
+    """Return what follows the name of a silent server in a sentence."""
+    since = f" since {rfc3339(server.silent_since)}" if server.silent_since else ""
+    stop = f" at {rfc3339(server.stop_time)}" if server.stop_time else ""
+    return f"has been silent{since}, and its guard ends the lending by itself{stop}"
+
+
+def _has_heard(evidence: HostStatus) -> bool:
+    if evidence.stop_time_advanced is None or evidence.silent_since is None:
+        return True
+    return evidence.stop_time_advanced + _TIME_TO_HEAR <= evidence.silent_since
+
+
+def _is_earlier(time: datetime | None, other: datetime | None) -> bool:
+    """None stands for never."""
+    return time is not None and (other is None or time < other)
