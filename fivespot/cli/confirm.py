@@ -1,7 +1,9 @@
-"""``fivespot confirm``: an operator says of one hand-back that the server is free."""
+"""``fivespot confirm``: an operator says that the server of a hand-back is free."""
 
 from __future__ import annotations
 
+from collections.abc import Sequence
+from contextlib import suppress
 from functools import partial
 
 import click
@@ -11,26 +13,49 @@ from fivespot.cli.cluster.flags import ClusterFlags
 from fivespot.cli.cluster.kinds import OPTIONAL_KINDS
 from fivespot.cli.cluster.session import Session
 from fivespot.cli.cluster.targets import read_target
-from fivespot.lending.host_status import UnconfirmedHandback
-from fivespot.runtime import ConfigError, Object, merge_patch
+from fivespot.lending.host_status import UnconfirmedHandback, confirmed_uids
+from fivespot.lending.kinds import SCHEDULED_MACHINES
+from fivespot.runtime import ConfigError, Key, NotFoundError, Object, merge_patch
+from fivespot.views.reader import set_of
 from fivespot.views.summaries import summarize_machine
 from fivespot.views.wording import server_of_handback
 
 
 def confirm(*, name: str, uid: str | None, cluster: ClusterFlags) -> None:
     """Run the command with the flags that were given."""
-    click.echo(cluster.run(partial(_confirm, name=name, uid=uid)))
+    cluster.run(partial(_confirm, name=name, uid=uid))
 
 
-async def _confirm(session: Session, name: str, uid: str | None) -> str:
+async def _confirm(session: Session, name: str, uid: str | None) -> None:
     target, machine = await read_target(session, name, also=OPTIONAL_KINDS.values())
-    if not target.is_machine:
-        raise ConfigError(f"{name} is no {names.KIND}: check and confirm each server by itself")
-    handback = _chosen_handback(machine, uid)
-    # The patch needs no version: on any later state of the object, the uid still means this hand-back or none.
-    patch = merge_patch({"metadata": {"annotations": {names.ANNOTATION_CONFIRMED: handback.machine_uid}}})
-    await session.client.patch(target.resource, target.key, patch, field_manager="fivespot-confirm")
-    return f"{target.key}: {server_of_handback(handback)} is confirmed to be free (Machine {handback.machine_uid})"
+    if target.is_machine:
+        await _record(session, machine, [_chosen_handback(machine, uid)])
+    elif target.resource.kind != names.SET_KIND:
+        raise ConfigError(f"{name} is neither a {names.KIND} nor a {names.SET_KIND}, so it has no hand-back")
+    elif uid is not None:
+        raise ConfigError(f"--uid means one hand-back: name its {names.KIND} instead of {name}")
+    else:
+        await _confirm_members(session, target.key)
+
+
+async def _confirm_members(session: Session, set_key: Key) -> None:
+    members = (obj for obj in await session.machines(set_key.namespace) if set_of(obj) == set_key)
+    in_doubt = [(obj, handbacks) for obj in members if (handbacks := summarize_machine(obj).status.unconfirmed)]
+    if not in_doubt:
+        raise ConfigError(f"no member of {names.SET_KIND} {set_key} has a hand-back to confirm")
+    for member, handbacks in in_doubt:
+        # The set may have deleted the member in the meantime.
+        with suppress(NotFoundError):
+            await _record(session, member, handbacks)
+
+
+async def _record(session: Session, machine: Object, handbacks: Sequence[UnconfirmedHandback]) -> None:
+    # The patch needs no version: on any later state of the object, a uid still means this hand-back or none.
+    uids = ",".join(handback.machine_uid for handback in handbacks)
+    patch = merge_patch({"metadata": {"annotations": {names.ANNOTATION_CONFIRMED: uids}}})
+    await session.client.patch(SCHEDULED_MACHINES, machine.key, patch, field_manager="fivespot-confirm")
+    for each in handbacks:
+        click.echo(f"{machine.key}: {server_of_handback(each)} is confirmed to be free (Machine {each.machine_uid})")
 
 
 def _chosen_handback(machine: Object, uid: str | None) -> UnconfirmedHandback:
@@ -43,8 +68,7 @@ def _chosen_handback(machine: Object, uid: str | None) -> UnconfirmedHandback:
     if uid is None or uid not in handbacks:
         choices = " or ".join(f"--uid {each.machine_uid} for {server_of_handback(each)}" for each in handbacks.values())
         raise ConfigError(f"{machine.key}: name a hand-back that is not confirmed, with {choices}")
-    # The annotation holds one uid, so a second confirmation would erase one that the controller has not read yet.
-    earlier = machine.head.annotations.get(names.ANNOTATION_CONFIRMED)
-    if earlier != uid and earlier in handbacks:
+    # A second confirmation would erase one that the controller has not read yet.
+    if (confirmed_uids(machine.head.annotations) - {uid}) & handbacks.keys():
         raise ConfigError(f"{machine.key}: no manager has recorded the last confirmation yet; try again when one has")
     return handbacks[uid]
