@@ -87,6 +87,22 @@ def _canonical(address: str) -> str:
     return address.removesuffix(".") or address
 
 
+class _Endpoint(msgspec.Struct):
+    address: Any = None
+    port: Any = None
+
+
+class _Infrastructure(msgspec.Struct):
+    spec: _Endpoint | None = None
+
+
+class ServerFields(msgspec.Struct, rename="camel"):
+    """The fields of a spec that name its server, for a cache that drops the rest of the embedded specs."""
+
+    host_id: Any = msgspec.field(default=None, name="hostID")
+    infrastructure_spec: _Infrastructure | None = None
+
+
 def server_of(spec: Mapping[str, Any]) -> Server | None:
     """Return the server that the spec of a ScheduledMachine names; None for a machine that a provider makes anew."""
     embedded = spec.get("infrastructureSpec")

@@ -9,7 +9,7 @@ from typing import NamedTuple
 from fivespot.api import Reason
 from fivespot.lending.health import Code, Health, Problem
 from fivespot.lending.host import describe_doubt
-from fivespot.lending.server_view import Servers, name_of
+from fivespot.lending.server_view import Name, Servers, name_of
 from fivespot.runtime import ApiError, Key, Object
 from fivespot.views.reader import ClusterReader
 
@@ -17,6 +17,17 @@ from fivespot.views.reader import ClusterReader
 class OtherDoubt(NamedTuple):
     reported_by: Key
     problem: Problem
+
+
+def other_doubt(servers: Servers, name: Name) -> OtherDoubt | None:
+    """Return the most urgent such hand-back; None if there is none."""
+    doubts = (doubt for doubt in servers.of(name).doubts() if doubt.reported_by != name.key)
+    if (worst := min(doubts, key=lambda doubt: doubt.handback.silent, default=None)) is None:
+        return None
+    other, handback = worst
+    state = describe_doubt(handback) if handback.silent else f"jobs may still run on server {name.server}"
+    message = f"{state}: its hand-back by {other} is not confirmed"
+    return OtherDoubt(other, Problem(Code.NOT_CONFIRMED, Reason.HANDBACK_NOT_CONFIRMED, message))
 
 
 class OtherDoubts:
@@ -40,13 +51,7 @@ class OtherDoubts:
             # A user who may read only single objects still gets an answer.
             with suppress(ApiError):
                 self._add(await self._reader.machines(name.key.namespace))
-        doubts = (doubt for doubt in self._servers.of(name).doubts() if doubt.reported_by != name.key)
-        if (worst := min(doubts, key=lambda doubt: doubt.handback.silent, default=None)) is None:
-            return None
-        other, handback = worst
-        state = describe_doubt(handback) if handback.silent else f"jobs may still run on server {name.server}"
-        message = f"{state}: its hand-back by {other} is not confirmed"
-        return OtherDoubt(other, Problem(Code.NOT_CONFIRMED, Reason.HANDBACK_NOT_CONFIRMED, message))
+        return other_doubt(self._servers, name)
 
     def _add(self, machines: Iterable[Object]) -> None:
         for obj in machines:

@@ -14,6 +14,7 @@ from fivespot.cli.cluster.session import Session
 from fivespot.contract import clean
 from fivespot.contract.reclaim import ANNOTATION_EMERGENCY, ANNOTATION_RECLAIM
 from fivespot.lending.kinds import LENDABLE, MACHINES, OPTIONAL
+from fivespot.lending.servers import ServerFields
 from fivespot.runtime import Cache, Change, ForbiddenError, Informer, Projection, Resource, Selector
 from fivespot.runtime.cache.dynamic_informers import DynamicInformers
 from fivespot.runtime.errors import NotServedError
@@ -35,7 +36,7 @@ class _Template(msgspec.Struct):
     spec: _Schedule | None = None
 
 
-class _MachineSpec(msgspec.Struct, rename="camel"):
+class _MachineSpec(ServerFields, rename="camel"):
     schedule: Any = None
     kill_switch: Any = None
     owners: Any = None

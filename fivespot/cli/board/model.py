@@ -3,12 +3,15 @@
 from __future__ import annotations
 
 from collections.abc import Callable
+from dataclasses import replace
 from datetime import datetime
 from functools import partial
 
 from fivespot.cli.zones import in_one_zone
 from fivespot.lending.kinds import LENDABLE, MACHINES, LendableKind, ScheduleId
+from fivespot.lending.server_view import Servers, name_of
 from fivespot.runtime import Change, ChangeType, Key, Resource
+from fivespot.views.doubts import other_doubt
 from fivespot.views.summaries import (
     ClusterMachineSummary,
     LendingSummary,
@@ -38,6 +41,11 @@ class Board:
         self.lendings: dict[LendableKind, dict[Key, LendingSummary]] = {kind: {} for kind in LENDABLE.values()}
         self.machines = self.lendings[MACHINES]
         self._cluster_machines: dict[Key, ClusterMachineSummary] = {}
+        self._servers = Servers()
+
+    def rows(self) -> list[LendingSummary]:
+        """Return all lendings, each with a hand-back of its server that is not confirmed under another name."""
+        return [self._with_doubt(row) for rows in self.lendings.values() for row in rows.values()]
 
     def name(self, namespace: str, name: str) -> str:
         return f"{namespace}/{name}" if self._namespaces else name
@@ -66,8 +74,12 @@ class Board:
         rows, say = self.lendings[kind], partial(self._line, kind.resource.kind, change.key)
         old = rows.pop(change.key, None)
         if change.type is ChangeType.DELETED:
+            if kind is MACHINES:
+                self._servers.remove(change.key)
             say("gone")
             return
+        if kind is MACHINES:
+            self._servers.put(name_of(change.object))
         new = rows[change.key] = summarize(kind, change.object)
         status = new.status
         if status.phase and (old is None or (old.status.phase, old.status.reason) != (status.phase, status.reason)):
@@ -95,6 +107,11 @@ class Board:
             self._line("Machine", change.key, new.phase)
         if new.node and (old is None or old.node_state != new.node_state):
             self._line("Node", Key("", new.node), new.node_state)
+
+    def _with_doubt(self, row: LendingSummary) -> LendingSummary:
+        name = self._servers.get(row.key) if row.kind is MACHINES and row.health.back else None
+        doubt = None if name is None else other_doubt(self._servers, name)
+        return row if doubt is None else replace(row, health=row.health.with_problem(doubt.problem))
 
     def _line(self, kind: str, key: Key, state: str, reason: str = "", message: str = "") -> None:
         where = f"{key.namespace}/" if self._namespaces and key.namespace else ""

@@ -204,7 +204,7 @@ class BoardView:
         return Text(f"{dash * 2} {title} ".ljust(self._console.width, dash), style="dim")
 
     def _machines(self) -> list[LendingSummary]:
-        rows = [row for rows in self._board.lendings.values() for row in rows.values()]
+        rows = self._board.rows()
         if (now := self._now) is not None:
             rows = with_late_members([row.at(now, self._board.schedules.get(row.schedule)) for row in rows])
         return sorted(rows, key=lambda row: (_urgency(row), natural((row.key.namespace, row.name))))

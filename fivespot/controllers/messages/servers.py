@@ -19,7 +19,7 @@ from fivespot.lending.health import Code, Health, health_of, with_missed_booking
 from fivespot.lending.host_status import LentServer, confirmed_uids
 from fivespot.lending.owners import owners_of
 from fivespot.lending.server_view import Name, Servers, read_name
-from fivespot.lending.servers import Server, read_server
+from fivespot.lending.servers import Server, ServerFields, read_server
 from fivespot.lending.status import Status, mapping_at, text_at
 from fivespot.runtime.objects import Key, Object, Projection
 
@@ -33,19 +33,8 @@ _LONG_AGO: Final = datetime.min.replace(tzinfo=UTC)
 _FOR_EVER: Final = datetime.max.replace(tzinfo=UTC)
 
 
-class _Endpoint(msgspec.Struct):
-    address: Any = None
-    port: Any = None
-
-
-class _Infrastructure(msgspec.Struct):
-    spec: _Endpoint | None = None
-
-
-class _Spec(msgspec.Struct, rename="camel"):
+class _Spec(ServerFields, rename="camel"):
     owners: Any = None
-    host_id: Any = msgspec.field(default=None, name="hostID")
-    infrastructure_spec: _Infrastructure | None = None
 
 
 class _ScheduledMachine(msgspec.Struct):
