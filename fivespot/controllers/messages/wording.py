@@ -38,7 +38,7 @@ _LABELS: Final = {
     News.MANAGER_BACK: "managed again",
     News.TORN_DOWN: "no longer stuck in the teardown",
     News.CAN_START: "able to start again",
-    News.JOINED: "joining again",
+    News.JOINED: "able to join again",
     News.RETIRED: "no longer scheduled",
 }
 _OWNERS_ENDINGS: Final = {

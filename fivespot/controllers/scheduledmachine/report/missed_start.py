@@ -59,7 +59,7 @@ def _judge_window(snapshot: Snapshot, standing: Condition | None) -> Condition |
             return standing
         cause, reason = obstacle, Reason.NOT_LAUNCHABLE
     missed = f"it did not join in the window from {rfc3339(period.wanted)}{_EARLIER_WINDOWS.get(reason, '')}"
-    message = f"{missed}: {cause.message if cause else status.message}"
+    message = f"{missed}. The cause: {cause.message if cause else status.message}"
     return Condition(ConditionType.START_MISSED, "True", reason, message)
 
 
