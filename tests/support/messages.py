@@ -21,12 +21,14 @@ from fivespot.testing.clusterapi.kinds import SIMULATED_REMOTE
 from fivespot.testing.system import EmbeddedSystem
 from harness import MANIFESTS, SYSTEM_NAMESPACE
 from simulation.fleet import add_schedule
+from support.nights import Night, lent
 from support.rig import Rig, in_memory
 
 SHIPPED = list(yaml.safe_load_all((MANIFESTS / "messages" / "messages.yaml").read_text()))
 CLOSE = 80
 """The minute at which the servers are due back."""
 NEXT_OPENING = 105
+OWNER = "user4@example.com"
 
 
 class Received(NamedTuple):
@@ -111,6 +113,14 @@ async def night(cluster: EmbeddedCluster, secret: Path) -> AsyncIterator[tuple[R
         async with rig.manager() as rig.running:
             await post.start()
             yield rig, post
+
+
+@asynccontextmanager
+async def lent_with_messages(secret: Path, **spec: Any) -> AsyncIterator[tuple[Night, Post]]:
+    """Run the messages beside the simulated server of :func:`support.nights.lent`, which belongs to ``OWNER``."""
+    async with lent(owners={"users": [OWNER]}, **spec) as played, post_office(played.rig.cluster, secret) as post:
+        await post.start()
+        yield played, post
 
 
 def lend(rig: Rig, number: int, *owners: str, name: str = "", **script: Any) -> Rig:

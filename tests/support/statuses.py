@@ -21,6 +21,7 @@ _OCCASIONAL = {
         "MachineReady": ("True/MachineReady", "False/NoMachine", "Unknown/MachineUnreadable"),
         "Launchable": ("True/DryRunPassed", "False/KindUnusable", "False/UnknownFields", "Unknown/NotChecked"),
         "HostVacated": ("True/Receipt", "Unknown/NoReceipt"),
+        "StartMissed": ("True/MissedOnce",),
         "Paused": ("True/Paused", "True/Stopped"),
         "ChildClusterReachable": ("True/Reachable", "False/Unreachable"),
         "ReclaimArmed": ("True/Watching", "False/AgentStopped", "Unknown/AwaitingAgent"),

@@ -42,7 +42,7 @@ def sshd_down(lending: Lending) -> None:
 def cut_off(lending: Lending) -> None:
     """The host has only the time that came with its bootstrap data."""
     lending.begin(drain_in=_JOIN)
-    _end_cut_off(lending)
+    _end_cut_off(lending, reason="HostSilent")
 
 
 def deadline_moved_earlier(lending: Lending) -> None:
@@ -176,12 +176,13 @@ def clock_two_hours_behind(lending: Lending, outage: Outage) -> None:
     right_clock(lending, outage)
 
 
-def _end_cut_off(lending: Lending) -> None:
+def _end_cut_off(lending: Lending, reason: str = "") -> None:
     """Cut the host off until its machine is gone, so that its own time decides and nobody hears of it."""
     lending.host.cut_off()
     lending.expect_host_to_act_alone()
     lending.await_deadline()
     lending.expect_not_confirmed()
+    assert reason in ("", lending.status.condition("HostVacated").reason), lending.status.unconfirmed
     assert lending.host_says_free(), "`fivespot-host status` fails on a host that is free"
     lending.host.reconnect()
     lending.next_night()

@@ -121,6 +121,8 @@
     fivespot_machine_late{namespace="team",name="slow",reason="NotReadyInTime",instance="b"}: _x11 1x4 stale
     fivespot_machine_late{namespace="team",name="lost",reason="NodeLost"}: _x5 1x10 stale
     fivespot_machine_late{namespace="team",name="blip",reason="NodeLost"}: _x5 1x1 stale
+    fivespot_machine_late{namespace="team",name="off",reason="NodeLost"}: _x5 1x10 stale
+    fivespot_machine_silent{namespace="team",name="off"}: _x5 1x12 stale
     fivespot_machine_late{namespace="team",name="stuck",reason="HandbackOverdue"}: _x5 1x10 stale
     # Scraped without honor_labels.
     fivespot_machine_late{namespace="ours",exported_namespace="team",name="held",reason="HeldPastClose"}: _x5 1x10 stale
@@ -143,9 +145,17 @@
 - alert: FivespotHandbackNotConfirmed
   series:
     fivespot_machine_not_confirmed{namespace="team",name="silent",reason="NoReceipt"}: _x5 1x10 stale
+    fivespot_machine_not_confirmed{namespace="team",name="off",reason="HostSilent"}: _x2 1x20
   quiet: [4, 19]
   fires: {5: "The cluster's jobs may still run on the server of ScheduledMachine team/silent."}
   labels: {job: fivespot, namespace: team, name: silent}
+
+- alert: FivespotMachineRemovalStuck
+  series:
+    fivespot_machine_late{namespace="team",name="stuck",reason="TeardownOverdue"}: _x5 1x10 stale
+  quiet: [4, 19]
+  fires: {5: "ScheduledMachine team/stuck should be gone and is not."}
+  labels: {job: fivespot, namespace: team, name: stuck}
 
 - alert: FivespotMachineHeldPastClose
   series: *late

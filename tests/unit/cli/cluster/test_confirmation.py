@@ -14,10 +14,12 @@ import pytest
 from structlog.testing import capture_logs
 
 from fivespot.api import names, scheduledmachineset
+from fivespot.cli.board.model import Board
 from fivespot.cli.board.view import _MARKS, _mark
 from fivespot.cli.demo.sample import STAND_INS, embedded_spec
 from fivespot.controllers.scheduledmachineset import SETS, build
-from fivespot.runtime import Key
+from fivespot.lending import kinds
+from fivespot.runtime import Change, ChangeType, Key
 from fivespot.testing.clusterapi import SimulatedHosts
 from fivespot.testing.clusterapi.core import MACHINES
 from fivespot.testing.faults import Fail, Rule
@@ -111,7 +113,7 @@ class Lab:
             "doctor": [each["code"] for each in self.doctor()["findings"]] == ["NotConfirmed"],
             "board": _MARKS[_mark(summary)] == "in trouble",
             "set": rig.of(SETS, "lab").status.get("notConfirmed") == 1,
-            "owner": "not confirmed" in self.standing()["title"],
+            "owner": self.standing()["title"].startswith(("Return not confirmed", "Silent since")),
             "alert": f'fivespot_machine_not_confirmed{{name="desk",namespace="{rig.namespace}"' in self.metrics(),
         }
         assert len(set(opinions.values())) == 1, opinions
@@ -145,6 +147,9 @@ def test_an_ordinary_night_raises_nothing_and_only_a_receipt_is_called_a_confirm
 @pytest.mark.parametrize(("step", "in_doubt"), [("run command", True), ("connect to host", False)])
 def test_a_join_that_broke_off_is_in_doubt_everywhere(rig, lab, step, in_doubt):
     lab.lend(guarded=True, create="Fail", failure=f"failed to provision RemoteMachine: failed to {step}: EOF")
+    lab.until(22)
+    # An edit ends the warning of the missed start, and leaves the doubt.
+    rig.of(SETS, "lab").edit(template={"spec": {"nodeDrainTimeout": "2m"}})
     lab.until(23)
     assert lab.in_doubt() is in_doubt
     assert (lab.standing()["title"] == "Yours") is not in_doubt
@@ -177,7 +182,6 @@ def test_a_confirmation_ends_one_hand_back_and_no_later_one(rig, lab):
     lab.until(23)
     [remedy] = rig.json("why desk")["remedies"]
     first_night = remedy["command"].removeprefix("fivespot ")
-    assert "each server" in rig.refusal("confirm sms/lab")
     assert rig.run(first_night).exit_code == 0
     lab.until(25)
     assert not lab.in_doubt()
@@ -194,6 +198,76 @@ def test_a_confirmation_ends_one_hand_back_and_no_later_one(rig, lab):
     lab.until(65)
     assert not lab.in_doubt()
     assert rig.json("report desk")["total"]["unconfirmedHandbacks"] == 2
+
+
+def move_to_another_server(rig):
+    address = next(_addresses)
+    rig.of(SETS, "lab").edit(hosts=[{"name": "desk", "infrastructure": {"address": address}}])
+    return HOSTS[address]
+
+
+@pytest.mark.contract("B18.2")
+def test_a_set_is_confirmed_with_all_its_open_hand_backs(rig, lab):
+    lab.lend(guarded=False)
+    assert rig.refusal("confirm sms/lab")
+    lab.call(lab.host.fail, "off")
+    lab.until(23)
+    second = move_to_another_server(rig)
+    lab.until(45)
+    lab.call(second.fail, "off")
+    lab.until(63)
+    assert "--uid" in rig.refusal("confirm sms/lab --uid one")
+    assert len(rig.run("confirm sms/lab").stdout.splitlines()) == 2
+    lab.until(64)
+    assert not lab.in_doubt()
+
+
+@pytest.mark.contract("B18.15")
+def test_a_silent_server_is_neither_late_nor_back_while_its_provider_is_slow(rig, lab):
+    lab.lend(guarded=True, deleteAfterSeconds=480)
+    lab.call(lab.host.fail, "off")
+    lab.until(8)
+    assert f'fivespot_machine_silent{{name="desk",namespace="{rig.namespace}"' in lab.metrics()
+    for minute in (8, 23, 30):
+        lab.until(minute)
+        assert minute == 8 or lab.in_doubt()
+        assert lab.clock(5) in lab.standing()["title"]
+        assert "fivespot-host status" in lab.standing()["note"]
+        assert all("silent since" in rig.run(f"{view} desk").stdout for view in ("why", "tree"))
+    total = rig.json("report desk")["total"]
+    assert (total["unconfirmedHandbacks"], total["silentHandbacks"], total["lateHandbacks"]) == (1, 1, 0)
+
+
+@pytest.mark.contract("B18.15")
+def test_a_receipt_counts_beside_a_doubt_about_the_former_server(rig, lab):
+    lab.lend(guarded=True)
+    lab.call(lab.host.fail, "off")
+    lab.until(23)
+    move_to_another_server(rig)
+    lab.until(63)
+    assert lab.standing()["title"] == "Yours"
+    assert lab.address in rig.run("why desk").stdout
+
+
+@pytest.mark.contract("B12.8")
+def test_every_view_keeps_the_cause_of_a_missed_start_by_day(rig, lab):
+    lab.lend(guarded=True)
+    lab.until(23)
+    lab.call(lab.host.fail, "sshd down")
+    lab.until(48)
+    assert lab.standing()["title"] == "Has not joined"
+    lab.until(65)
+    for view in (
+        "why desk",
+        "why sms/lab",
+        "tree desk",
+        "timeline sms/lab",
+        f"doctor -n {rig.namespace} --check machines",
+    ):
+        assert "reached over SSH" in " ".join(rig.run(view).stdout.split()), view
+    move_to_another_server(rig)
+    lab.until(66)
+    assert rig.json("why desk")["health"]["problems"] == []
 
 
 def test_of_several_hand_backs_one_is_named_and_no_confirmation_erases_another(rig):
@@ -280,6 +354,10 @@ def test_the_views_of_a_servers_new_name_keep_the_doubt(rig, lab, old_name_moves
     for root in ("bench", "sms/lab", f"{HOURS.kind}/nights", ""):
         branch = branch_of_bench(rig, root)
         assert (branch["ok"], branch["health"]["problems"]) == (False, answer["health"]["problems"])
+    board = Board(lambda *_: None, str)
+    for obj in rig.do(rig.client.list(SCHEDULED_MACHINES, rig.namespace)):
+        board.lending_changed(kinds.MACHINES, Change(ChangeType.ADDED, obj))
+    assert "bench" in [row.name for row in board.rows() if row.health.not_confirmed]
     rig.run("confirm desk" if old_name_moves else "confirm bench")
     lab.until(26)
     assert rig.run("why bench").exit_code == 0

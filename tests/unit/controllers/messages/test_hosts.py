@@ -2,24 +2,13 @@
 
 from __future__ import annotations
 
-from contextlib import asynccontextmanager
-
 import pytest
 
 from fivespot.api import names
-from support.messages import post_office
-from support.nights import ADDRESS, lent
+from support.messages import OWNER, lent_with_messages
+from support.nights import ADDRESS
 
 pytestmark = pytest.mark.virtual_time
-
-OWNER = "user4@example.com"
-
-
-@asynccontextmanager
-async def lent_with_messages(secret, **spec):
-    async with lent(owners={"users": [OWNER]}, **spec) as night, post_office(night.rig.cluster, secret) as post:
-        await post.start()
-        yield night, post
 
 
 @pytest.mark.contract("G1")

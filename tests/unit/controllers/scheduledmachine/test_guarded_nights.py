@@ -24,6 +24,7 @@ pytestmark = pytest.mark.virtual_time
 GUARDED = ("False", "Guarded")
 VACATED = ("True", "ReceiptReceived")
 NO_RECEIPT = ("Unknown", "NoReceipt")
+SILENT = ("Unknown", "HostSilent")
 HOOK = names.ANNOTATION_RECEIPT_HOOK
 WEBHOOK_AWAY = Fail(500, message="failed calling webhook: no endpoints available")
 JOIN_FAILED = "failed to provision RemoteMachine:"
@@ -99,7 +100,7 @@ async def test_the_wait_for_a_receipt_fits_into_the_reserve_even_across_a_restar
         assert not night.rig.present()
         await night.until(20)
         assert not night.host.running
-        assert night.vacated == NO_RECEIPT
+        assert night.vacated == SILENT
         assert night.returns == {"not confirmed": 1}
 
 
@@ -236,8 +237,7 @@ async def test_without_a_manager_the_server_is_back_on_time_and_the_next_night_i
         await night.until(38)
         assert night.host.running
         assert night.vacated == GUARDED
-        # A period that has ended as late is not judged again by a receipt that arrives in the next one.
-        assert night.returns.get("late", 0) == (1 if receipt_lags and back > 30 else 0)
+        assert "late" not in night.returns
         assert receipt_lags or not night.warnings
 
 
@@ -430,7 +430,7 @@ async def test_the_kill_switch_awaits_no_receipt(minute):
         night.rig.edit(killSwitch=True)
         await night.until(minute + 0.1)
         assert not night.rig.present()
-        assert night.vacated == NO_RECEIPT
+        assert night.vacated == (NO_RECEIPT if minute < 13 else SILENT)
 
 
 @pytest.mark.contract("B18.6")
