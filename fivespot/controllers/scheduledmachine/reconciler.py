@@ -181,15 +181,18 @@ class MachineReconciler:
         if run.rounds == _ROUNDS:
             raise StaleReadError(f"{obj.key}: the objects kept changing while they were read")
         stored = before.stored if before is not None and before.head is obj.head else status_to_decide_by(obj, record)
+        remembered = Answers(searched=record.nothing_left, last_read=record.complaint)
         found = await evaluate(
             self._informers,
             self._lookup,
             partial(self._observe, run, stored),
-            answers=replace(run.decided[0].answers, found=()) if run.rounds else Answers(searched=record.nothing_left),
+            answers=replace(run.decided[0].answers, found=()) if run.rounds else remembered,
             judge=partial(self._limits.judge, record),
         )
         plan, why = found.plan, found.unanswered
-        record.nothing_left |= found.snapshot.answers.nothing_left
+        answers = found.snapshot.answers
+        record.nothing_left |= answers.nothing_left
+        record.complaint = None if answers.complaint is None else answers.last_read
         if obj.head.deleting and DropFinalizer in map(type, plan.steps):
             self._snapshots.pass_on_doubts(obj.key, found.snapshot)
         if run.rounds:

@@ -46,6 +46,9 @@ def with_join_report(snapshot: Snapshot, plan: Plan) -> Plan:
         return plan
     child, evidence = snapshot.awaited, snapshot.host.evidence
     joining = child is not None and child.group_kind.kind == REMOTE_MACHINE
+    if child is not None and not child.machine_uid and not plan.want.down:
+        # k0smotron begins no join before Cluster API has adopted its object, and the adoption causes a run.
+        return plan
     in_doubt = evidence is not None and evidence.doubt
     urgent = plan.steps and snapshot.ruling().drain in _URGENT
     if not joining or in_doubt or urgent or plan.ask is not None:

@@ -27,7 +27,7 @@ from fivespot.runtime.objects import replace
 
 from .complaints import read_complaint
 from .protocols import Inputs
-from .snapshot import Answers, Child, ChildRole, Complaint, Question, Snapshot
+from .snapshot import Answers, Child, ChildRole, Complaint, ComplaintRead, Question, Snapshot
 from .world import named_kinds, template_resources
 
 _BRIEF: Final = 10.0
@@ -58,7 +58,7 @@ class LiveLookup:
         :param machines: the resource of Machines; None where they are not served.
         """
         if question is Question.COMPLAINT:
-            return replace(snapshot.answers, complaint=await self._complaint(snapshot.awaited))
+            return await self._complaint(snapshot)
         try:
             if question is Question.MACHINE_GONE:
                 return await self._machine_gone(snapshot, machines)
@@ -88,15 +88,20 @@ class LiveLookup:
             return found is not None and machine_is_ours(found, snapshot.head.uid)
         return found is None or found.deleting or found.uid != snapshot.machine.head.uid
 
-    async def _complaint(self, child: Child | None) -> Complaint:
+    async def _complaint(self, snapshot: Snapshot) -> Answers:
         """Read a provider's report. Without it less is explained, but nothing is held up."""
+        child, machine, read = snapshot.awaited, snapshot.machine, snapshot.answers.last_read
+        if read is not None and _is_current(read, snapshot):
+            return replace(snapshot.answers, complaint=read.complaint)
+        complaint, read = Complaint(), None
         if child is not None:
             with suppress(FivespotError, TimeoutError):
                 async with asyncio.timeout(_BRIEF):
-                    return read_complaint(
-                        await self._client.get(child.resource, Key(child.head.namespace, child.head.name))
-                    )
-        return Complaint()
+                    found = await self._client.get(child.resource, Key(child.head.namespace, child.head.name))
+                complaint = read_complaint(found)
+                if machine is not None:
+                    read = ComplaintRead(complaint, found.head.version, machine.ready_message, snapshot.monotonic)
+        return replace(snapshot.answers, complaint=complaint, last_read=read)
 
     async def _machine_gone(self, snapshot: Snapshot, machines: Resource | None) -> Answers | Unanswered:
         key = Key(snapshot.head.namespace, snapshot.head.name)
@@ -152,3 +157,17 @@ class LiveLookup:
                 machine=snapshot.world.machine,
             )
         ]
+
+
+def _is_current(read: ComplaintRead, snapshot: Snapshot) -> bool:
+    """Whether a report need not be read again.
+
+    The watch of its object may lag. So a report expires with time and when Cluster API says something new, and no
+    removal relies on it.
+    """
+    child, machine = snapshot.awaited, snapshot.machine
+    if child is None or machine is None or snapshot.monotonic - read.at > snapshot.timings.stall_limit:
+        return False
+    ruling = snapshot.ruling(active=snapshot.verdict.active, handing_back=snapshot.deadline.handing_back)
+    unchanged = (read.child_version, read.machine_message) == (child.head.version, machine.ready_message)
+    return unchanged and not ruling.want.down

@@ -13,7 +13,7 @@ from typing import Literal, NamedTuple
 from fivespot.lending.host_status import UnconfirmedHandback
 from fivespot.runtime.status_writer import StatusRecord
 
-from .snapshot import Refusal
+from .snapshot import ComplaintRead, Refusal
 from .spec import SpecView
 from .stored_status import LaunchCheck
 
@@ -45,6 +45,7 @@ class Record:
     :ivar due_since: since when a change that the schedule has announced is awaited.
     :ivar nothing_left: every kind was searched for leftovers, or the object is new.
     :ivar inherited: hand-backs that a deleted name of its server has left in doubt, until status has them.
+    :ivar complaint: the last report of a provider, while runs ask for it.
     :ivar restored_until: until when the other objects of a restore are awaited; 0 for an object that is no copy.
     :ivar refusal: the last step that the API server refused, and what was wanted then.
     :ivar attempt: the last creation, until status names its Machine.
@@ -69,6 +70,7 @@ class Record:
     due_since: float | None = None
     nothing_left: bool = False
     inherited: tuple[UnconfirmedHandback, ...] = ()
+    complaint: ComplaintRead | None = None
     # limits
     restored_until: float | None = None
     refusal: tuple[Refusal, str] | None = None

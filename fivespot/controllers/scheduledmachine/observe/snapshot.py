@@ -121,6 +121,15 @@ class Complaint(msgspec.Struct, frozen=True):
     provider_id: str = ""
 
 
+class ComplaintRead(msgspec.Struct, frozen=True):
+    """A report, with its object's version, the message of the Machine's Ready, and the monotonic time of the read."""
+
+    complaint: Complaint
+    child_version: int
+    machine_message: str
+    at: float
+
+
 class Question(Enum):
     """A question that only the API server can answer, because a cache may be behind."""
 
@@ -140,6 +149,7 @@ class Answers(msgspec.Struct, frozen=True):
     :param templates_listed: the kinds of the two templates were listed by label, although they are cached.
     :param found: what those lists found beside the cached objects.
     :param complaint: the report on :attr:`Snapshot.awaited`.
+    :param last_read: the last report that was read for a Machine, perhaps in an earlier run.
     """
 
     gone: frozenset[str] = frozenset()
@@ -149,6 +159,7 @@ class Answers(msgspec.Struct, frozen=True):
     templates_listed: bool = False
     complaint: Complaint | None = None
     nothing_left: bool = False
+    last_read: ComplaintRead | None = None
 
 
 class Refusal(msgspec.Struct, frozen=True):
