@@ -143,9 +143,9 @@ def _next_turn_of_close(snapshot: Snapshot, want: Want) -> datetime | None:
     """B11.2, B11.5: return when the hand-back begins, when its close comes, or when that close counts as unreported."""
     if snapshot.spec.handback is None:
         return None
+    if want in (Want.ACTIVE, Want.HANDING_BACK) and snapshot.due_wait > 0:
+        return snapshot.now + timedelta(seconds=snapshot.due_wait)
     if want is Want.ACTIVE:
-        if snapshot.due_wait > 0:
-            return snapshot.now + timedelta(seconds=snapshot.due_wait)
         return snapshot.deadline.handing_back_from
     kept_close = snapshot.stored.handback_close
     if want is Want.HANDING_BACK and kept_close is not None and snapshot.now < kept_close:

@@ -331,7 +331,8 @@ def in_words(text: str, snapshot: Snapshot, want: Want) -> str:
 def _why_handing_back(snapshot: Snapshot) -> str:
     """Say why a machine is down, or going, while its schedule is active."""
     close = snapshot.deadline.close
-    if close is None or close <= snapshot.now:
+    # A3.1: the schedule reports its close a moment after the instant, which is no failure.
+    if close is None or (close <= snapshot.now and snapshot.due_wait <= 0):
         return f"{snapshot.spec.schedule} announced its close, and now gives no verdict"
     return f"{snapshot.spec.schedule} closes at {rfc3339(close)}, and spec.handback leaves no more time for the machine"
 
