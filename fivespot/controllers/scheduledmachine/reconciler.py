@@ -7,7 +7,9 @@ from functools import partial
 from typing import Final
 
 from fivespot.api import names
+from fivespot.lending.cluster_api import Known
 from fivespot.lending.kinds import SCHEDULED_MACHINES
+from fivespot.lending.status import read_instant
 from fivespot.runtime import (
     DONE,
     FivespotError,
@@ -27,7 +29,7 @@ from .act.announcer import ANNOUNCING, Announcer
 from .act.housekeeper import HOUSEKEEPING, Housekeeper
 from .act.launch_checks import LANES, LaunchChecks
 from .decide.decision import decide
-from .decide.plan import DropFinalizer
+from .decide.plan import DropFinalizer, Plan
 from .decide.protection import needs_finalizer
 from .decide.run import Ending, Run
 from .evaluation import evaluate
@@ -45,6 +47,8 @@ from .timings import Timings
 
 _ROUNDS: Final = 4
 """The number of decisions with steps in one run: enough to delete leftovers and continue, too few to spin."""
+_AHEAD_OF_STARTS: Final = 256
+"""Exceeds every ``spec.priority``."""
 
 
 class MachineReconciler:
@@ -123,9 +127,17 @@ class MachineReconciler:
         self._enqueue(HOUSEKEEPING, 0.0)
 
     def priority(self, key: Key) -> int:
-        """Return ``spec.priority`` as last read (B5.4)."""
+        """Return ``spec.priority`` as last read (B5.4), raised above all starts for a server that is lent (B5.8).
+
+        The queue asks before a run has found a hand-back due, so every lent server counts.
+        """
         record = self.records.get(key)
-        return record.spec.priority if record is not None and record.spec is not None else 50
+        own = record.spec.priority if record is not None and record.spec is not None else 50
+        lent = None if record is None else record.lent
+        if lent is None:
+            machines = self._informers.machines
+            lent = machines is not None and machines.get(key) is not None
+        return own + _AHEAD_OF_STARTS if lent else own
 
     def _dropped(self, key: Key, record: Record) -> None:
         self._limits.release(key)
@@ -193,6 +205,7 @@ class MachineReconciler:
         answers = found.snapshot.answers
         record.nothing_left |= answers.nothing_left
         record.complaint = None if answers.complaint is None else answers.last_read
+        record.lent = _is_lent(found.snapshot, plan)
         if obj.head.deleting and DropFinalizer in map(type, plan.steps):
             self._snapshots.pass_on_doubts(obj.key, found.snapshot)
         if run.rounds:
@@ -207,3 +220,15 @@ class MachineReconciler:
             plan=plan,
             error=error,
         )
+
+
+def _is_lent(snapshot: Snapshot, plan: Plan) -> bool | None:
+    """Whether the next run may have a server to hand back; None while the cache of Machines cannot tell."""
+    machine = snapshot.machine
+    if machine is None:
+        return None if snapshot.world.machine_known is Known.UNKNOWN else plan.want.down and bool(snapshot.ours)
+    if plan.want.down or machine.provisioned:
+        return True
+    # The first runs for a new Machine belong to its start. A join that lasts may have left a kubelet running.
+    created = read_instant(machine.head.creation_timestamp) or snapshot.now
+    return (snapshot.now - created).total_seconds() >= snapshot.timings.stall_limit

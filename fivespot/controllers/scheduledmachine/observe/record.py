@@ -46,6 +46,7 @@ class Record:
     :ivar nothing_left: every kind was searched for leftovers, or the object is new.
     :ivar inherited: hand-backs that a deleted name of its server has left in doubt, until status has them.
     :ivar complaint: the last report of a provider, while runs ask for it.
+    :ivar lent: the server is in use or is being handed back; None until a run could tell.
     :ivar restored_until: until when the other objects of a restore are awaited; 0 for an object that is no copy.
     :ivar refusal: the last step that the API server refused, and what was wanted then.
     :ivar attempt: the last creation, until status names its Machine.
@@ -71,6 +72,7 @@ class Record:
     nothing_left: bool = False
     inherited: tuple[UnconfirmedHandback, ...] = ()
     complaint: ComplaintRead | None = None
+    lent: bool | None = None
     # limits
     restored_until: float | None = None
     refusal: tuple[Refusal, str] | None = None
