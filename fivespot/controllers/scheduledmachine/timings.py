@@ -27,6 +27,7 @@ class Timings:
     display_interval: float = 300.0  # A3.2: for a change of displayed values alone
     edit_interval: float = 10.0  # A3.2: as above, once the schedule was edited
     mirror_interval: float = 1.0  # B5.7: for a change of values mirrored from a Machine in transition alone
+    wording_delay: float = 10.0  # B5.7: how long a change of nothing but its messages waits for another write
     recreation: float = 2.0  # A8: how long a schedule may be missing while it is recreated
     unreadable_limit: float = UNREADABLE_PATIENCE  # A15: a restart writes nothing
     outage_limit: float = 45.0  # B8.5: a watch that is broken for longer is reported, within another clock_check

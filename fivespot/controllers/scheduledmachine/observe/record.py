@@ -51,6 +51,8 @@ class Record:
     :ivar refusal: the last step that the API server refused, and what was wanted then.
     :ivar attempt: the last creation, until status names its Machine.
     :ivar launch_check: the last dry runs, made at ``launch_checked``.
+    :ivar reworded_since: since when status lags in nothing but messages about the Machine.
+    :ivar node_ready: the Machine's node was Ready at the last report.
     :ivar cancelled: the Machine whose shutdown was cancelled, and when.
     :ivar unfinished_since: the end of the first of the runs that have not come to a conclusion.
     :ivar overdue: the deletion was counted as overdue.
@@ -82,6 +84,8 @@ class Record:
     launch_checked: float | None = None
     # report
     status: StatusRecord = field(default_factory=StatusRecord)
+    reworded_since: float | None = None
+    node_ready: bool = False
     cancelled: tuple[str, float] | None = None
     unfinished_since: float | None = None
     overdue: bool = False

@@ -44,7 +44,7 @@ def machine_progress_only(old: Mapping[str, Any], new: Mapping[str, Any]) -> boo
     succession.
 
     This excludes the fields that people and tools wait for: the phase, reasons, the status of conditions other than
-    MachineReady, MachineReady becoming true, and the addresses of a ready machine.
+    MachineReady, MachineReady becoming true, ``host``, and the addresses of a ready machine.
     """
     if new.get("phase") not in _MIRRORING or not new.get("machineRef"):
         return False
@@ -78,9 +78,6 @@ def _without_display(status: Mapping[str, Any]) -> dict[str, Any]:
 
 def _without_mirror(status: Mapping[str, Any]) -> dict[str, Any]:
     bare = {name: value for name, value in _without_display(status).items() if name not in _MIRRORED}
-    if bare.get("phase") == Phase.ACTIVE:
-        # Every node is not Ready for a moment after it has registered. That matters only once it is handed back.
-        bare.pop("host", None)
     bare["conditions"] = [
         {name: value for name, value in entry.items() if name != "message" or entry.get("type") not in _TELLING}
         for entry in bare.get("conditions") or ()

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import math
 from collections.abc import Callable, Mapping
 from datetime import datetime
 from typing import Any, Final
@@ -164,9 +165,11 @@ class Reporter:
             status = new = build_status(snapshot, plan, times)
             self.metrics.judged(record, plan, status)
             try:
-                await self._write(run, plan, status, lambda: self._interval(snapshot, plan, status))
+                await self._write(run, plan, status, lambda: self._interval(record, snapshot, plan, status))
             except NotFoundError:
                 waits.append(self._timings.next_look)
+            machine = plan.machine
+            record.node_ready = machine is not None and bool(machine.node) and machine.node_trouble is None
             if record.status.due is not None:
                 waits.append(record.status.due - self._clock.monotonic())
         if record.nothing_left:
@@ -194,6 +197,8 @@ class Reporter:
             # Also when the run is cancelled for taking too long.
             if status.unwritten is new:
                 self.metrics.status_remembered(snapshot, plan)
+        if status.due is None:
+            run.record.reworded_since = None
         self.metrics.history.stored(run.record, snapshot, snapshot.stored.raw if written is None else new)
         if written is None:
             return None
@@ -215,16 +220,27 @@ class Reporter:
             )
         return written
 
-    def _interval(self, snapshot: Snapshot, plan: Plan, new: dict[str, Any]) -> float:
+    def _interval(self, record: Record, snapshot: Snapshot, plan: Plan, new: dict[str, Any]) -> float:
         """A3.2, B5.7: seconds between writes that change displayed values alone; 0 for any other change."""
         old = snapshot.stored.raw
         if schedule_text_only(old, new):
             return self._timings.edit_interval if schedule_edited(snapshot, old) else self._timings.display_interval
         if plan.repeated and text_only(old, new):
             return self._timings.display_interval
-        if not plan.steps and not plan.events and machine_progress_only(old, new):
+        if plan.events or not machine_progress_only(old, new) or _node_has_failed(record, plan):
+            return 0.0
+        if plan.steps or new.get("ready") or not text_only(old, new):
             return self._timings.mirror_interval
-        return 0.0
+        return self._wording_interval(record)
+
+    def _wording_interval(self, record: Record) -> float:
+        """B5.7: count the wait from the first new message, because Cluster API rewords just ahead of real progress."""
+        if record.status.paced == -math.inf:
+            # This leader has not written yet, so it cannot tell how long the message has waited.
+            return 0.0
+        if record.reworded_since is None:
+            record.reworded_since = self._clock.monotonic()
+        return record.reworded_since - record.status.paced + self._timings.wording_delay
 
     def _seconds_to(self, snapshot: Snapshot, plan: Plan) -> float | None:
         waits = []
@@ -268,6 +284,12 @@ def sooner(result: Result, seconds: float | None) -> Result:
 def _seconds_until(instant: datetime, snapshot: Snapshot) -> float:
     # A wall clock that reads slightly before the boundary must not make the key run twice.
     return max((instant - snapshot.now).total_seconds() + 0.001, 0.0)
+
+
+def _node_has_failed(record: Record, plan: Plan) -> bool:
+    """Whether the node has stopped being Ready since the last report. Every node does so in its teardown."""
+    machine = plan.machine
+    return record.node_ready and machine is not None and machine.node_trouble is not None and not machine.tearing_down
 
 
 def _cancels_shutdown(snapshot: Snapshot, plan: Plan) -> bool:

@@ -27,6 +27,7 @@ def kinds(old, new):
         ({}, {"phase": "ShuttingDown"}, set()),
         ({}, {"providerID": "x"}, {"progress"}),
         ({}, {"ready": True}, set()),
+        ({}, {"host": {"doubt": "NoReceipt"}}, set()),
         ({"ready": True}, {"ready": True, "providerID": "x"}, set()),
         ({"ready": True}, {"ready": True, "message": "new"}, {"text", "progress"}),
         ({"phase": "Error"}, {"phase": "Error", "message": "new"}, {"text"}),

@@ -20,6 +20,7 @@ from fivespot.controllers.scheduledmachine.observe.stored_status import StoredSt
 from fivespot.controllers.scheduledmachine.report.reporter import Reporter, sooner
 from fivespot.controllers.scheduledmachine.report.status import build_status
 from fivespot.controllers.scheduledmachine.timings import Timings
+from fivespot.lending.cluster_api import NodeTrouble
 from fivespot.lending.controls import Want
 from fivespot.runtime import ConflictError, Key, ManagerContext, Metrics, NotFoundError, Object, Records, Result
 from fivespot.runtime.errors import DeadlineError
@@ -172,13 +173,13 @@ async def test_a_plan_that_knows_nothing_yet_leaves_status_alone_and_comes_back(
 @pytest.mark.contract("B5.7")
 async def test_progress_of_a_machine_is_mirrored_once_a_second_and_never_lost() -> None:
     def starting(waits_for: str, stored: StoredStatus) -> Snapshot:
-        return snapshot(UP, machine=machine(ready_message=waits_for), stored=stored)
+        return snapshot(UP, machine=machine(ready_reason=waits_for), stored=stored)
 
     reports = Reports()
-    first = starting("bootstrap data", stored_status(phase="Active"))
+    first = starting("NoBootstrapData", stored_status(phase="Active"))
     await reports.write(first)
     assert len(reports.server.patches) == 1
-    second = starting("infrastructure", reported(first).stored)
+    second = starting("NoInfrastructure", reported(first).stored)
     reports.now += 0.4
     result = await reports.write(second)
     assert len(reports.server.patches) == 1
@@ -186,7 +187,7 @@ async def test_progress_of_a_machine_is_mirrored_once_a_second_and_never_lost() 
     reports.now += 0.6
     await reports.write(second)
     assert len(reports.server.patches) == 2
-    assert "infrastructure" in json.dumps(reports.server.patches[1][0])
+    assert "NoInfrastructure" in json.dumps(reports.server.patches[1][0])
 
 
 @pytest.mark.contract("B5.7")
@@ -198,6 +199,35 @@ async def test_a_machine_that_becomes_ready_is_reported_at_once() -> None:
     reports.now += 0.01
     await reports.write(ready)
     assert len(reports.server.patches) == 2
+
+
+@pytest.mark.contract("B5.7")
+async def test_new_messages_are_written_ten_seconds_after_the_first_of_them() -> None:
+    reports = Reports()
+    shown = snapshot(UP, machine=machine(ready_message="first"), stored=stored_status(phase="Active"))
+    await reports.write(shown)
+    for writes in (1, 2):
+        stored = reported(shown).stored
+        for pause, wait in ((70, 10), (4, 6)):
+            reports.now += pause
+            shown = snapshot(UP, machine=machine(ready_message=f"at {reports.now}"), stored=stored)
+            assert (await reports.write(shown)).requeue_after == pytest.approx(wait)
+        assert len(reports.server.patches) == writes
+        reports.now += 6.001
+        await reports.write(shown)
+        assert shown.machine.ready_message in json.dumps(reports.server.patches[writes][0])
+
+
+@pytest.mark.contract("B5.7")
+@pytest.mark.parametrize(("step", "writes"), [("DrainingNode", 2), ("WaitingForInfrastructureDeletion", 1)])
+async def test_a_node_that_fails_before_its_teardown_is_reported_at_once(step: str, writes: int) -> None:
+    reports = Reports()
+    going = machine(deleting=True, node="node-1", deleting_reason=step)
+    first = snapshot(DOWN, machine=going, stored=stored_status(machineRef=machine_ref()))
+    await reports.write(first)
+    failed = replace(going, node_trouble=NodeTrouble(NOW, "silent"), ready_message="the kubelet is silent")
+    await reports.write(snapshot(DOWN, machine=failed, stored=reported(first).stored))
+    assert len(reports.server.patches) == writes
 
 
 # The next run --------------------------------------------------------------------------------------------------------
