@@ -63,6 +63,7 @@ _LONG_TESTS: Final[Stage] = (
         Step("prove", "answers", "--cases 300", yields_cpu=True),
         Step("prove", "fuzz", "--for 120", yields_cpu=True),
         Step("bench", "jobs", "--hosts 10 --nights 5", yields_cpu=True),
+        Step("bench", "night", yields_cpu=True),
         Step("bench", "reconcile", "--machines 20 --count", yields_cpu=True),
     ),
 )
