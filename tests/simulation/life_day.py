@@ -9,7 +9,7 @@ import asyncio
 import heapq
 import json
 from collections import Counter
-from contextlib import suppress
+from contextlib import nullcontext, suppress
 from functools import cache, partial
 from itertools import count
 from math import inf
@@ -93,7 +93,12 @@ class LifeDay:
         return judge(self.plan, self.notes, listed, self.counts)
 
     async def _run(self):
-        async with self._cluster as cluster, self._system as system, asyncio.TaskGroup() as self._tasks:
+        async with (
+            self._cluster as cluster,
+            self._system as system,
+            self._messages(),
+            asyncio.TaskGroup() as self._tasks,
+        ):
             await cluster.install(*_definitions())
             await system.add_cluster("default")
             cluster.server.cluster.store.listen(self._stored)
@@ -108,6 +113,10 @@ class LifeDay:
             if self._night_backup is not None:
                 await self._restore_by_day(*self._night_backup)
             await self._attend(False)
+
+    def _messages(self):
+        """Return the scope in which the messages run. Only days with hosts have them."""
+        return nullcontext()
 
     async def _begin(self):
         first, second = self.plan.servers

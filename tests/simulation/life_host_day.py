@@ -1,6 +1,7 @@
 """A day in the life of lent servers that go on running when a clean-up misses them, with and without the guard.
 
-It is the day of the same seed, on two servers that also fail and are taken back. ``life_host_rules.py`` judges it.
+It is the day of the same seed, on servers that also fail, are taken back and are replaced, and with the messages.
+``life_host_rules.py`` judges it.
 """
 
 from __future__ import annotations
@@ -16,10 +17,12 @@ from fivespot.testing.system import EmbeddedSystem
 
 from .histories import History
 from .life_day import LifeDay
-from .life_host_rules import Claims, judge_hosts, still_applies
+from .life_host_rules import Claims, judge_hosts, note_guard_stops, still_applies
 from .life_hosts import NotedHosts
-from .life_objects import FAMILY, START
+from .life_messages import owner_of
+from .life_objects import FAMILY, START, host
 from .life_plan import END, Incident, Server
+from .recipients import Recipients
 
 __all__ = ["HostDay"]
 
@@ -27,7 +30,7 @@ _SERVERS = (Server("a.example"), Server("b.example"))
 
 
 class HostDay(LifeDay):
-    def __init__(self, seed, *, deletions=True):
+    def __init__(self, seed, *, deletions=True, edits=True):
         super().__init__(seed, deletions=deletions)
         self._chance = Random(f"hosts {seed}")
         for side, terms in self._terms.items():
@@ -35,6 +38,10 @@ class HostDay(LifeDay):
                 self._terms[side] = replace(terms, on_failure="HandBack", guarded=True)
         self.plan = replace(self.plan, servers=_SERVERS, sides=tuple(self._terms.values()))
         self.plan.incidents.extend(self._draw_incidents())
+        # Edits have their own source of chance, so that a day can be played without them.
+        self._edits = Random(f"addresses {seed}")
+        self.plan.incidents.extend(self._draw_edits() if edits else ())
+        self._addresses = [server.address for server in _SERVERS]
         self.log[:] = [str(self.plan), *map(str, self.plan.sides)]
         self._servers = NotedHosts(self.notes)
         self._system = EmbeddedSystem(self._cluster, family=FAMILY, hosts=self._servers)
@@ -50,15 +57,35 @@ class HostDay(LifeDay):
             what = chance.choice(("fail_host", "fail_host", "fail_host", "take_back_on_host", "outage"))
             yield Incident(at + 0.25, what, min(chance.choice((60, 400, 700, 1100)), END - 200 - at))
 
+    def _draw_edits(self):
+        """Yield an edit of an address at any time, and the loss of a server before the first close."""
+        edits = self._edits
+        if edits.random() < 0.3:
+            yield Incident(edits.randint(10, END - 600) + 0.75, "edit_address", 0)
+        if edits.random() < 0.4:
+            _, close = next(iter(self.plan.sides[0].windows))
+            yield Incident(close - edits.randint(100, 600) + 0.75, "lose_server", edits.choice((200, 700, 900)))
+
+    def _messages(self):
+        return Recipients(self._cluster, self._receive).open()
+
+    def _receive(self, message):
+        self.notes.messages.append(message)
+        self.notes.note(message.at, f"MESSAGE to {message.recipient}: {' '.join(message.body.split())}")
+
+    def _entries(self, side):
+        return [entry | {"owners": {"users": [owner_of(entry["name"])]}} for entry in super()._entries(side)]
+
     def _any_address(self):
         """Servers that are lent are the likeliest."""
-        addresses = [server.address for server in _SERVERS]
+        addresses = self._addresses
         return self._chance.choices(addresses, [8 if self._servers[each].running else 1 for each in addresses])[0]
 
     async def fail_host(self, lasts):
         address = self._any_address()
-        fault = self._chance.choice(("sshd down", "cut off", "off"))
+        await self._fail(address, self._chance.choice(("sshd down", "cut off", "off")), lasts)
 
+    async def _fail(self, address, fault, lasts):
         async def switch(on):
             if on:
                 self._note(fault, address)
@@ -67,6 +94,32 @@ class HostDay(LifeDay):
                 self._servers[address].recover()
 
         await self._for(lasts, ("host fails", address), switch)
+
+    async def edit_address(self, _):
+        await self._replace_address(self._any_address(), self._new_address())
+
+    async def lose_server(self, lasts):
+        """A server fails for good, and is replaced after a time. The new one is cut off before the last close."""
+        old, new = self._any_address(), self._new_address()
+        await self._fail(old, self._edits.choice(("cut off", "off")), END - self._now)
+        self._at(self._now + lasts, self._replace_address, old, new)
+        *_, (_, close) = self.plan.sides[0].windows
+        self._at(close - self._edits.randint(100, 600) + 0.75, self._fail, new, "cut off", 1100)
+
+    def _new_address(self):
+        self._addresses.append(f"spare-{len(self._addresses)}.example")
+        return self._addresses[-1]
+
+    async def _replace_address(self, old, new):
+        """Edit each entry with an address. No such name is ever stopped, since a stop could mean either server."""
+        stopped = {stop.name for stop in self.notes.stops if stop.end > self._now}
+        for hosts in self._hosts.values():
+            for name, (server, _) in hosts.items():
+                if server.address == old and name not in stopped:
+                    self._note("edit address", f"{name} to {new}")
+                    self._in_force.add(("swapped", name))
+                    hosts[name] = Server(new), host(name, Server(new), self._edits)
+        await self._write_lists()
 
     async def take_back_on_host(self, _):
         address = self._any_address()
@@ -103,5 +156,6 @@ class HostDay(LifeDay):
 
     def _judge(self):
         self.log += map(str, self._stays)
+        note_guard_stops(self.plan, self.notes, self._stays, self.counts)
         general = [each for each in super()._judge() if still_applies(each, self._stays)]
         return general + judge_hosts(self.plan, self.notes, self._stays, self._claims, self.counts)

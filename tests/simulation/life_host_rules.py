@@ -6,12 +6,14 @@ from math import inf
 from typing import NamedTuple
 
 from .histories import PROMPT, ROUNDING
+from .life_messages import alarmed, capped, owner_of
 from .life_notes import one_server
 from .life_plan import MIN_DRAIN
 from .life_rules import Member
+from .recipients import OPERATORS
 from .spans import Spans
 
-__all__ = ["Claims", "judge_hosts", "still_applies"]
+__all__ = ["Claims", "judge_hosts", "note_guard_stops", "still_applies"]
 
 _AHEAD = 30
 """Seconds before the deadline at which a guard may begin to stop."""
@@ -20,9 +22,8 @@ _NOT_READY_AFTER = 40
 _OBJECTS_AS_SERVER = ("deadline/erased", "deadline/untold", "deadline/uncounted", "deadline/cut_off")
 _OBJECTS_AS_SERVER += ("booking/untold", "booking/uncounted", "booking/cut_off")
 """These take a server for lent until its objects are gone, and the wait for a receipt for a part of the drain."""
-_MANAGER_DECIDES = ("back/lost", "server/not_started", "server/waits_silently", "order/drained")
-_MANAGER_DECIDES += ("deadline/announced", "booking/announced")
-"""These know no lending that a host ends by itself."""
+_TOLD_WITHIN = 120
+"""Seconds that a message may take (G1)."""
 
 
 class Claims(NamedTuple):
@@ -43,18 +44,31 @@ def still_applies(violation, stays):
     """Whether a finding of ``life_rules.py`` stands. Where a guard changes a rule, those below take its place."""
     if violation.startswith(_OBJECTS_AS_SERVER):
         return not any(stay.guarded and stay.lending.name == violation.split()[1] for stay in stays)
-    if violation.startswith(_MANAGER_DECIDES):
-        return not any(stay.cause in ("deadline", "take-back") for stay in stays)
     return True
+
+
+def note_guard_stops(plan, notes, stays, counts):
+    """Tell ``life_rules.py`` of each lending that a host has ended by itself."""
+    for stay in stays:
+        if stay.cause in ("deadline", "take-back"):
+            stay.lending.ended_on_host = stay.freed
+            member = _member_of(stay, plan, notes, counts)
+            close = member.closed.first(stay.freed)
+            # A window can be prolonged, so only a schedule that works can say that it has closed.
+            close = (~(member.broken & member.exists)).first(close)
+            notes.kept_down.append((stay.lending.server, Spans([(stay.freed, close)])))
+
+
+def _member_of(stay, plan, notes, counts):
+    terms = next(terms for terms in plan.sides if terms.side == stay.lending.side)
+    return Member(stay.lending.name, terms, notes, counts)
 
 
 def judge_hosts(plan, notes, stays, claims, counts):
     """Return the violations of a day, and add to ``counts`` what was judged."""
     found = []
     for stay in stays:
-        name = stay.lending.name
-        terms = next(terms for terms in plan.sides if terms.side == stay.lending.side)
-        rules = _Rules(stay, Member(name, terms, notes, counts), claims[name])
+        rules = _Rules(stay, _member_of(stay, plan, notes, counts), claims[stay.lending.name])
         counts["missed clean-ups"] += stay.removed > stay.lending.gone
         counts[f"stops by the guard: {stay.cause or 'none'}"] += stay.guarded
         found += (f"host/{check.__name__}: {stay.lending} {what}" for check in rules.checks() for what in check())
@@ -80,7 +94,7 @@ class _Rules:
         self.remembered = Spans(span for span in member.notes.when(lending.name) if span[0] < lending.gone)
 
     def checks(self):
-        always = self.said_back, self.said_vacated, self.counted, self.false_alarm
+        always = self.no_message, self.said_back, self.said_vacated, self.counted, self.false_alarm
         guarded = self.free_on_time, self.stopped_early, self.untold, self.receipt_shown, self.taken_back
         return always + guarded if self.stay.guarded else always
 
@@ -149,6 +163,43 @@ class _Rules:
             overdue = self.stay.running & binding & Spans([(deadline, inf)]) & self.member.attended & self.remembered
             if silent := overdue.lasted(60) - reported:
                 yield f"ran after {deadline} without a word from {silent}"
+
+    def overruns(self):
+        """Yield each deadline, with the time for which jobs outlast it. A rename or a deletion does not end that."""
+        member = self.member
+        for close in sorted({close for lending, close, _ in member.promises() if lending is self.lending}):
+            deadline = close + member.terms.deadline
+            announced = member.when(lambda seen, close=close: seen.close == close)
+            due = Spans([(deadline, member.terms.windows.first(close))])
+            yield deadline, self.stay.running & due - self.forgotten(until=announced)
+        for stop in member.bookings.before(self.lending, inf):
+            due = Spans([(stop.begin, stop.end)])
+            yield stop.begin, self.stay.running & due - self.forgotten(until=member.attended)
+
+    def forgotten(self, until):
+        """B18.11: the time from each restore, which takes the status away, until a manager has written it again."""
+        restores = self.member.arriving & Spans([(self.lending.created, inf)])
+        return Spans((begin, (until & self.lent).first(end)) for begin, end in restores)
+
+    def no_message(self):
+        """Whenever jobs outlast a deadline, the operators and the owner get a message with the server's address."""
+        messages = self.member.notes.messages
+        # A message about an earlier lending says nothing of this one.
+        recent = [each for each in messages if each.at > self.stay.joined]
+        inboxes = {
+            OPERATORS: [each for each in recent if each.recipient == OPERATORS],
+            # Each name has its own mailbox, so that few mails are capped. The owner reads them all.
+            owner_of(self.lending.name): [each for each in recent if each.recipient != OPERATORS],
+        }
+        # B18.1: without the guard, the failed clean-up of a Ready node goes unnoticed.
+        noticeable = ~Spans() if self.stay.guarded or self.in_doubt() else self.lent
+        for deadline, overrun in self.overruns():
+            must = (overrun & noticeable).lasted(_TOLD_WITHIN)
+            self.counts["overruns that need a message"] += bool(must)
+            for recipient, inbox in inboxes.items():
+                told = alarmed(inbox, self.lending.server.address)
+                if untold := must - told - capped(messages, recipient).lately(_TOLD_WITHIN):
+                    yield f"ran after {deadline}, and {recipient} had no message of it from {untold}"
 
     def taken_back(self):
         """The manager removes the Machine, and leaves the server alone for the rest of the window."""

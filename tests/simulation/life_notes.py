@@ -10,6 +10,7 @@ from math import inf
 from .histories import History
 from .life_objects import START
 from .life_plan import Server
+from .recipients import Received
 from .spans import Spans
 
 __all__ = ["CHILDREN", "Lending", "Notes", "Seen", "Stop", "one_server"]
@@ -62,6 +63,7 @@ class Lending:
     :ivar job: a Pod holds its drain for as long as it may.
     :ivar released: when the drain ended.
     :ivar provisioned: its Machine has had a providerID.
+    :ivar ended_on_host: when its guard stopped by itself, for the deadline or a take-back.
     """
 
     name: str
@@ -73,6 +75,7 @@ class Lending:
     gone: float = inf
     job: bool = False
     provisioned: bool = False
+    ended_on_host: float = inf
 
     def __str__(self):
         return f"{self.name} (from {self.created:.1f})"
@@ -114,6 +117,8 @@ class Notes:
     :ivar vanished: the time, name and uid of each ScheduledMachine whose deletion was completed.
     :ivar warned: the uids of those with a Warning that a reclaim was not met.
     :ivar copies: the time and name of each Machine that was restored after its lending had ended.
+    :ivar kept_down: each server whose guard stopped by itself, with the time from then to that window's close.
+    :ivar messages: what operators and owners have received.
     :ivar carrying: a restore or a move is removing or bringing an object, which changes nothing on a server.
     """
 
@@ -134,6 +139,8 @@ class Notes:
     vanished: list[tuple[float, str, str]] = field(default_factory=list)
     warned: set[str] = field(default_factory=set)
     copies: list[tuple[float, str]] = field(default_factory=list)
+    kept_down: list[tuple[Server, Spans]] = field(default_factory=list)
+    messages: list[Received] = field(default_factory=list)
     carrying: bool = False
     _objects: dict[str, set[str]] = field(default_factory=lambda: defaultdict(set))
 

@@ -276,7 +276,14 @@ class Member:
 
     def wanted(self):
         unwanted = self.closing(PROMPT) | self.broken | self.disabled | self.deleting | self.taken_back | self.blocked
-        return self.free - unwanted - self.held - self.arriving.lately(_RESTORE_WAIT)
+        return self.free - unwanted - self.kept_down() - self.held - self.arriving.lately(_RESTORE_WAIT)
+
+    def kept_down(self):
+        """B18.9: the rest of each window in which the guard has freed the server that this spec has."""
+        return _union(
+            rest & self.when(lambda seen, server=server: one_server(seen.server, server))
+            for server, rest in self.notes.kept_down
+        )
 
     def occupied(self):
         """Yield the lendings of other names, with the time for which each has the server that this spec has."""
@@ -326,6 +333,8 @@ class Member:
             due = unwanted.lasted(self.terms.grace - ROUNDING) | deadline | self.deleting
             may = (gentle | deadline | self.deleting) - self.held | taken_back
             urgent = self.own["emergency"] | self.others_stop(lending, _URGENT) | self.bookings.due(lending, ROUNDING)
+            # B18.9: a Machine goes at once when its guard has stopped.
+            urgent |= Spans([(lending.ended_on_host, inf)])
             may = (may & due | urgent | self.replaceable(lending)) - frozen | self.own["kill"]
             if lending.deleted < inf and lending.deleted not in may.lately(ROUNDING):
                 yield f"was deleted at {lending.deleted:.1f} without a cause, or too soon"
@@ -386,5 +395,6 @@ class Member:
             cut |= Spans((stop.begin - RESERVE, inf) for stop in self.bookings.before(lending, inf))
             limits = ((self.own["kill"], 0), (self.own["emergency"], _EMERGENCY_DRAIN), (cut, MIN_DRAIN))
             least = min([drain, *(seconds for cause, seconds in limits if cause & going)])
-            if lending.released - lending.deleted < least - ROUNDING:
+            # B18.8: a receipt ends the drain.
+            if lending.released < min(lending.deleted + least - ROUNDING, lending.ended_on_host):
                 yield f"had its drain cut at {lending.released:.1f}"

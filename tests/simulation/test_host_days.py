@@ -33,13 +33,13 @@ RARE_DAYS = {
 @pytest.mark.contract("B18.1", "B18.3", "B18.5", "B18.8")
 @pytest.mark.parametrize("seed", first(1, DAYS))
 def test_the_guarantees_hold_on_the_servers_themselves(seed):
-    HostDay(seed, deletions=False).play()
+    HostDay(seed, deletions=False, edits=False).play()
 
 
 @pytest.mark.costly
 @pytest.mark.parametrize("seed", RARE_DAYS, ids=RARE_DAYS.get)
 def test_the_guarantees_hold_on_a_day_with_a_rare_coincidence(seed):
-    HostDay(seed).play()
+    HostDay(seed, edits=False).play()
 
 
 @pytest.mark.parametrize("name", first(1, MUTANTS))
@@ -47,4 +47,4 @@ def test_the_rules_detect_a_mutant(name, monkeypatch):
     broken, seed, change = MUTANTS[name]
     monkeypatch.setattr(*change)
     with pytest.raises(AssertionError, match=f"host/{broken}: host-"):
-        HostDay(seed, deletions=False).play()
+        HostDay(seed, deletions=False, edits=False).play()
