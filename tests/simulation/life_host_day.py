@@ -20,6 +20,7 @@ from .life_day import LifeDay
 from .life_host_rules import Claims, judge_hosts, note_guard_stops, still_applies
 from .life_hosts import NotedHosts
 from .life_messages import owner_of
+from .life_notes import one_server
 from .life_objects import FAMILY, START, host
 from .life_plan import END, Incident, Server
 from .recipients import Recipients
@@ -112,10 +113,11 @@ class HostDay(LifeDay):
 
     async def _replace_address(self, old, new):
         """Edit each entry with an address. No such name is ever stopped, since a stop could mean either server."""
-        stopped = {stop.name for stop in self.notes.stops if stop.end > self._now}
+        if any(stop.end > self._now and one_server(stop.server, Server(old)) for stop in self.notes.stops):
+            return
         for hosts in self._hosts.values():
             for name, (server, _) in hosts.items():
-                if server.address == old and name not in stopped:
+                if server.address == old:
                     self._note("edit address", f"{name} to {new}")
                     self._in_force.add(("swapped", name))
                     hosts[name] = Server(new), host(name, Server(new), self._edits)

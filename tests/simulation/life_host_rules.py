@@ -56,7 +56,12 @@ def note_guard_stops(plan, notes, stays, counts):
             close = member.closed.first(stay.freed)
             # A window can be prolonged, so only a schedule that works can say that it has closed.
             close = (~(member.broken & member.exists)).first(close)
-            notes.kept_down.append((stay.lending.server, Spans([(stay.freed, close)])))
+            rest = Spans([(stay.freed, close)])
+            notes.kept_down.append((stay.lending.server, rest))
+            # An edited address may still be that of the same server.
+            for begin, end, seen in notes.seen[member.name].spans():
+                if seen and not one_server(seen.server, stay.lending.server):
+                    notes.kept_down.append((seen.server, rest & Spans([(begin, end)])))
 
 
 def _member_of(stay, plan, notes, counts):

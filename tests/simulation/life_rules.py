@@ -333,8 +333,9 @@ class Member:
             due = unwanted.lasted(self.terms.grace - ROUNDING) | deadline | self.deleting
             may = (gentle | deadline | self.deleting) - self.held | taken_back
             urgent = self.own["emergency"] | self.others_stop(lending, _URGENT) | self.bookings.due(lending, ROUNDING)
-            # B18.9: a Machine goes at once when its guard has stopped.
-            urgent |= Spans([(lending.ended_on_host, inf)])
+            # B18.9: a Machine goes at once when the guard of its server has stopped.
+            urgent |= Spans([(lending.ended_on_host, inf)]) | self.kept_down()
+            urgent |= _union(rest for server, rest in self.notes.kept_down if one_server(server, lending.server))
             may = (may & due | urgent | self.replaceable(lending)) - frozen | self.own["kill"]
             if lending.deleted < inf and lending.deleted not in may.lately(ROUNDING):
                 yield f"was deleted at {lending.deleted:.1f} without a cause, or too soon"

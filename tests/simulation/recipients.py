@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import re
-from contextlib import asynccontextmanager
+from contextlib import asynccontextmanager, contextmanager
 from pathlib import Path
 from tempfile import TemporaryDirectory
 from typing import NamedTuple
@@ -32,6 +32,14 @@ class Received(NamedTuple):
         return [lines[0] for lines in paragraphs if any(map(entry.match, lines[1:]))]
 
 
+@contextmanager
+def _secret():
+    with TemporaryDirectory() as folder:
+        for destination in (OPERATORS, "owners"):
+            Path(folder, destination).write_text("unused")
+        yield folder
+
+
 class Recipients:
     """The operators' chat and the mailboxes at example.com. Every delivery succeeds."""
 
@@ -42,9 +50,7 @@ class Recipients:
     @asynccontextmanager
     async def open(self, timezone="UTC"):
         """Run the controller in a manager of its own, as it is installed."""
-        with TemporaryDirectory() as secret:
-            for destination in (OPERATORS, "owners"):
-                Path(secret, destination).write_text("unused")
+        with _secret() as secret:
             settings = MessageSettings(secret, message_timezone=timezone, owner_domains=("example.com",))
 
             def setup(manager):
