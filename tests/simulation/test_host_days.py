@@ -6,6 +6,7 @@ from datetime import timedelta
 
 import pytest
 
+from fivespot.controllers.messages import concerns
 from fivespot.lending import host, host_time
 from support.sweeps import first
 
@@ -48,3 +49,26 @@ def test_the_rules_detect_a_mutant(name, monkeypatch):
     monkeypatch.setattr(*change)
     with pytest.raises(AssertionError, match=f"host/{broken}: host-"):
         HostDay(seed, deletions=False, edits=False).play()
+
+
+@pytest.mark.costly
+@pytest.mark.contract("G1")
+def test_the_rules_detect_an_old_unconfirmed_handback_that_hides_a_new_one(monkeypatch):
+    day = HostDay(308)
+    day.play()
+    assert day.counts["overruns that need a message"]
+
+    doubt = concerns._doubt
+    monkeypatch.setattr(concerns, "_doubt", lambda *given: doubt(*given)._replace(topic="any hand-back"))
+    with pytest.raises(AssertionError, match="host/no_message: host-"):
+        HostDay(308).play()
+
+
+@pytest.mark.costly
+@pytest.mark.contract("B18.9")
+def test_the_rules_detect_a_server_that_is_never_lent_again_after_its_guard_has_stopped(monkeypatch):
+    HostDay(7100015, edits=False).play()
+
+    monkeypatch.setattr(host, "_window_is_over", lambda evidence, facts: False)
+    with pytest.raises(AssertionError, match="server/not_started: host-"):
+        HostDay(7100015, edits=False).play()
