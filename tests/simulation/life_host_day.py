@@ -159,5 +159,5 @@ class HostDay(LifeDay):
     def _judge(self):
         self.log += map(str, self._stays)
         note_guard_stops(self.plan, self.notes, self._stays, self.counts)
-        general = [each for each in super()._judge() if still_applies(each, self._stays)]
+        general = [each for each in super()._judge() if still_applies(each, self.plan, self.notes)]
         return general + judge_hosts(self.plan, self.notes, self._stays, self._claims, self.counts)

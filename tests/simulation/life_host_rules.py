@@ -40,10 +40,11 @@ class Claims(NamedTuple):
     on_time: int
 
 
-def still_applies(violation, stays):
+def still_applies(violation, plan, notes):
     """Whether a finding of ``life_rules.py`` stands. Where a guard changes a rule, those below take its place."""
     if violation.startswith(_OBJECTS_AS_SERVER):
-        return not any(stay.guarded and stay.lending.name == violation.split()[1] for stay in stays)
+        guarded = {terms.side for terms in plan.sides if terms.guarded}
+        return not any(each.side in guarded and each.name == violation.split()[1] for each in notes.lendings)
     return True
 
 
@@ -239,7 +240,9 @@ class _Rules:
         unknown = stay.running & self.lent - in_transit
         if self.in_doubt():
             self.counts["hand-backs in doubt"] += 1
-            unknown |= Spans([(self.lending.gone, stay.removed)])
+            # A name that has lent another server since then speaks of that one.
+            named = self.member.notes.when(self.lending.name, lambda seen: one_server(seen.server, self.lending.server))
+            unknown |= Spans([(self.lending.gone, stay.removed)]) & (named | self.latest)
         said = self.said(lambda claims: claims.back) & self.remembered & self.member.watched
         if wrong := (said & unknown).lasted(ROUNDING):
             yield f"was said to be back from {wrong}"
