@@ -28,6 +28,12 @@ RARE_DAYS = {
     1200375: "a host is listed in the instant of a restore, beside a name with the kill switch",
     1200437: "a host is taken back and moves to another set while its schedule is misspelt",
     1200475: "a guarded Machine is deleted in the instant of its join",
+    7100019: "a guard stops after a restore, and the manager returns in the next window",
+}
+DAYS_WITH_EDITS = {
+    127: "the address of an unguarded server is edited before it is late",
+    152: "a guarded Machine whose deadline is longer than its reserve is restored by day",
+    256: "a host is lent and taken back while its schedule is missing",
 }
 
 
@@ -41,6 +47,12 @@ def test_the_guarantees_hold_on_the_servers_themselves(seed):
 @pytest.mark.parametrize("seed", RARE_DAYS, ids=RARE_DAYS.get)
 def test_the_guarantees_hold_on_a_day_with_a_rare_coincidence(seed):
     HostDay(seed, edits=False).play()
+
+
+@pytest.mark.costly
+@pytest.mark.parametrize("seed", DAYS_WITH_EDITS, ids=DAYS_WITH_EDITS.get)
+def test_the_guarantees_hold_on_a_day_with_edited_addresses(seed):
+    HostDay(seed).play()
 
 
 @pytest.mark.parametrize("name", first(1, MUTANTS))
