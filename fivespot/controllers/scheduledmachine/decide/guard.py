@@ -151,7 +151,7 @@ def _start_of_reserve(snapshot: Snapshot, plan: Plan) -> datetime | None:
     # B16.4: a restored copy has no deadline in status, and the computed one moves on with the clock.
     reported = snapshot.stored.handback_deadline is not None
     for_deadline = reported and plan.want.down and snapshot.deadline.state is DeadlineState.DUE
-    if not for_deadline or snapshot.ruling().drain in _URGENT or (due := snapshot.due_back) is None:
+    if not for_deadline or (due := snapshot.due_back) is None:
         return None
     return due - booking_terms(snapshot.spec.handback).reserve
 

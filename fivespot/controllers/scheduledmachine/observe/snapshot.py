@@ -21,7 +21,7 @@ from fivespot.lending.control_inputs import (
     read_own_controls,
     ruling_at,
 )
-from fivespot.lending.controls import HOLD, Ruling, Want
+from fivespot.lending.controls import HOLD, Drain, Ruling, Want
 from fivespot.lending.deadline import NO_DEADLINE, Deadline, DeadlineFacts, DeadlineTerms, deadline_of
 from fivespot.lending.former_names import is_former_name
 from fivespot.lending.host import NO_EVIDENCE, Host, HostFacts, follow_host, is_on_former_server
@@ -338,11 +338,13 @@ class Snapshot(msgspec.Struct, frozen=True, dict=True):
 
     @property
     def due_back(self) -> datetime | None:
-        """Return the deadline, or now if a control wants the server before the drain for that deadline begins."""
-        deadline = self.deadline
-        if deadline.gone_by is None or self.terms.unwanted_for_booking(deadline.gone_by) <= self.now:
-            return deadline.gone_by
-        return deadline.gone_by if self._ruling(stopped_on_host=False).want.by_schedule else self.now
+        """Return the deadline, or now if a control wants the server sooner than that hand-back gives it."""
+        gone_by = self.deadline.gone_by
+        ruling = self._ruling(stopped_on_host=False)
+        if gone_by is None or ruling.want.by_schedule:
+            return gone_by
+        drains_anyway = ruling.drain is Drain.WHOLE and self.terms.unwanted_for_booking(gone_by) <= self.now
+        return gone_by if drains_anyway else min(gone_by, self.now)
 
     def host_time_facts(self) -> HostTimeFacts:
         """Return what the host's time depends on while the machine is wanted."""

@@ -430,7 +430,7 @@ async def test_the_kill_switch_awaits_no_receipt(minute):
         night.rig.edit(killSwitch=True)
         await night.until(minute + 0.1)
         assert not night.rig.present()
-        assert night.vacated == (NO_RECEIPT if minute < 13 else SILENT)
+        assert night.vacated == NO_RECEIPT
 
 
 @pytest.mark.contract("B18.6")
