@@ -105,8 +105,8 @@ def _present_handback(server: WatchedServer, health: Health, now: datetime) -> C
         return None
     if late.since is not None and not server.reported_health.late_back and health.guard_keeps(late.since):
         detail = (
-            f"no manager has reported on the deadline of {rfc3339(late.since)}. The guards knew that time, and free "
-            "the servers by themselves. Nothing is lent until a manager runs again"
+            f"no manager has reported on the deadline of {rfc3339(late.since)}. The guards knew that time, and should "
+            "have freed the servers. Until a manager runs again, nothing confirms that, and nothing is lent"
         )
         return Concern(News.MANAGER_AWAY, "manager", address, detail, late.since)
     if due is None or due > now:

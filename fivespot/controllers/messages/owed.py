@@ -33,6 +33,8 @@ _SETTLING: Final = timedelta(minutes=1)
 """An ending or the loss of a booking has to last this long. An object that is replaced is missing for a moment."""
 _RESTORE_WAIT: Final = timedelta(minutes=15)
 """A restore may bring a booking back. That is awaited until ``_OWNERS_WARNING`` before the booking begins."""
+_TEARDOWN_WAIT: Final = timedelta(minutes=10)
+"""A teardown that is found long overdue may only just have begun, because the manager was away."""
 _OWNERS_WARNING: Final = timedelta(hours=1)
 
 _BURST: Final = 6
@@ -101,7 +103,7 @@ def _is_untold(case: Case, recipient: str, now: datetime) -> bool:
     settled = now >= _arrival(case)
     if case.news in ENDINGS:
         return settled and (recipient in case.told or case.ends_in_doubt)
-    return settled or case.news is not News.BOOKING_LOST
+    return settled or case.news not in (News.BOOKING_LOST, News.TEARDOWN_STUCK)
 
 
 def _is_due(ledger: Ledger, recipient: str, untold: Sequence[Case], now: datetime) -> bool:
@@ -114,6 +116,8 @@ def _is_due(ledger: Ledger, recipient: str, untold: Sequence[Case], now: datetim
 
 def _arrival(case: Case) -> datetime:
     """Return the instant from which the news may be told."""
+    if case.news is News.TEARDOWN_STUCK and case.due is not None and case.since - case.due > _SETTLING:
+        return case.since + _TEARDOWN_WAIT
     if case.booking is not None and case.booking.start is not None:
         time_to_spare = case.booking.start - case.since - _OWNERS_WARNING
         return case.since + max(_SETTLING, min(_RESTORE_WAIT, time_to_spare))

@@ -117,15 +117,16 @@ async def test_a_late_server_is_named_by_the_address_of_its_machine(tmp_path):
 
 
 @pytest.mark.contract("G10")
-async def test_only_the_operators_hear_of_an_absent_manager_and_only_once(tmp_path):
-    async with lent_with_messages(tmp_path) as (night, post):
+@pytest.mark.parametrize("back", [28, 95])
+async def test_only_the_operators_hear_of_an_absent_manager_and_only_once(tmp_path, back):
+    async with lent_with_messages(tmp_path, **slow_provider(45)) as (night, post):
         night.lend("desk", (1, 24), script={"address": SPARE, **SSH}, owners={"users": [OWNER]})
         await night.until(6)
         await night.stop_manager()
-        await night.until(28)
+        await night.until(back)
         assert post.counts() == {"chat": 1}
         await night.start_manager()
-        await night.until(34)
+        await night.until(back + 14)
         assert post.counts() == {"chat": 2}
 
 
