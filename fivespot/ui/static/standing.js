@@ -116,7 +116,7 @@ function silence(server, since, { zone, now }) {
   const due = server.late === "NodeLost" && server.due_back > now ? ` by ${zone.plainly(server.due_back, now)}` : " on time";
   return {
     title: `Silent since ${zone.plainly(since, now)}`,
-    note: `It is switched off or has no network. Its guard ends the lending${due} in any case. To check, run "fivespot-host status" on it.`,
+    note: `It was switched off or lost its network then. Its guard ends the lending${due} in any case. To check, run "fivespot-host status" on it.`,
   };
 }
 
@@ -143,7 +143,9 @@ export function standing(owned, view) {
   if (owned.inDoubt && !server.lent) return { tone: "late", ...told("NotConfirmed", view), urgency: 0 };
   if (server.back) {
     const former = hasProblem(server, "NotConfirmed") ? " An earlier return, from another address, is not confirmed." : "";
-    return { tone: "up", title: "Yours", note: receipt(server, view) + nextLending(owned, view) + former, urgency: 2 };
+    const missed = hasProblem(server, "StartMissed") ? "It did not join the cluster last time. " : "";
+    const note = receipt(server, view) + missed + nextLending(owned, view) + former;
+    return { tone: "up", title: "Yours", note, urgency: 2 };
   }
   const when = due?.at > now && !server.paused && `${due.promised ? "" : "about "}${zone.plainly(due.at, now)}`;
   if (when && (server.state === "error" || hasProblem(server, "HandbackAtRisk"))) {

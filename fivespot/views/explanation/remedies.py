@@ -76,7 +76,7 @@ def _confirmations(evaluated: Evaluated) -> Iterator[Remedy]:
     for handback in evaluated.reported.unconfirmed:
         server = server_of_handback(handback)
         if handback.silent:
-            check = f"its next join ends this; to end it sooner, run fivespot-host status on {server}"
+            check = f"this ends when {server} joins again; to end it without that, run fivespot-host status there"
         elif handback.reason == Reason.NO_RECEIPT:
             check = f"run fivespot-host status on {server}, and {TAKE_BACK_COMMAND} if it is still lent"
         else:
