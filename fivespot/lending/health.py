@@ -274,9 +274,7 @@ class Health(NamedTuple):
     def distinct_troubles(self) -> list[Problem]:
         """The same without repetitions: a failed creation makes a machine unlaunchable too, in the same words."""
         first: dict[str, Problem] = {}
-        distinct = [each for each in self.troubles if first.setdefault(each.message, each) is each]
-        fails_now = self.problem(Code.FAILED) or self.problem(Code.NOT_LAUNCHABLE)
-        return [each for each in distinct if not (fails_now and each.code is Code.START_MISSED)]
+        return [each for each in self.troubles if first.setdefault(each.message, each) is each]
 
     @property
     def trouble(self) -> Problem | None:
