@@ -67,7 +67,7 @@ def with_history(snapshot: Snapshot, plan: Plan, times: Timeliness, status: dict
         vacated=host.vacated or stored.host.vacated,
         unconfirmed_since=None if last_doubt is None else last_doubt.since,
         silent=last_doubt is not None and last_doubt.silent,
-        server_in_doubt=_server_in_doubt(snapshot),
+        server_in_doubt=bool(host.unconfirmed) and _server_in_doubt(snapshot),
     )
     status["history"] = advance(stored.history, facts)
     return status
@@ -76,6 +76,8 @@ def with_history(snapshot: Snapshot, plan: Plan, times: Timeliness, status: dict
 def _kept_without_receipt(snapshot: Snapshot) -> bool:
     """B18.14: whether the server ran no jobs after its deadline, although nothing dates its return."""
     stored = snapshot.stored
+    if stored.host.evidence is None:
+        return False
     has_receipt = snapshot.host.vacated or stored.host.vacated
     return not has_receipt and runs_no_jobs_after(stored.host.evidence, stored.handback_deadline)
 

@@ -63,7 +63,9 @@ def host_events(snapshot: Snapshot) -> Iterator[EventNote]:
             yield EventNote(reason=Reason.HOST_SILENT, message=describe_doubt(handback), warning=False)
         else:
             yield EventNote(reason=Reason.HANDBACK_NOT_CONFIRMED, message=describe_doubt(handback), warning=True)
-    for uid in sorted(reported.keys() & confirmed_uids(snapshot.head.annotations)):
+    for uid in reported:
+        if uid not in confirmed_uids(snapshot.head.annotations):
+            continue
         message = f"a person has confirmed the hand-back of Machine {uid}"
         yield EventNote(reason=Reason.HANDBACK_CONFIRMED, message=message, warning=False)
     terms = snapshot.spec.handback
