@@ -61,6 +61,7 @@ def test_a_month_is_added_up_with_the_margins_that_would_have_been_enough() -> N
         "interruptedStays": 0,
         "unseenHandbacks": 0,
         "unconfirmedHandbacks": 0,
+        "silentHandbacks": 0,
     }
     assert (days["withoutRecord"], days["since"], days["onTime"]) == (1, None, None)
 
@@ -172,4 +173,4 @@ def test_only_what_was_seen_in_time_is_on_time() -> None:
     assert (total["upOnTime"], total["backOnTime"], total["onTime"]) == (0.7, 0.25, 0.75)
     row = as_text(report, all_namespaces=False).splitlines()[3]
     assert " ".join(row.split()) == "host 2.5 11 1 2 70 % 3 2 ? 4 25 % 2m 1m 2027-01-01"
-    assert as_csv(report).splitlines()[1].split(",")[20:] == ["UTC", "2", "3", "4", "0"]
+    assert as_csv(report).splitlines()[1].split(",")[20:] == ["UTC", "2", "3", "4", "0", "0"]
