@@ -14,6 +14,7 @@ theme:
     - navigation.tabs
     - navigation.top
     - search.highlight
+    - toc.integrate # one sidebar, so that tables and output have room
   palette:
     - media: "(prefers-color-scheme: light)"
       scheme: default
