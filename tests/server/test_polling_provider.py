@@ -10,6 +10,7 @@ import pytest
 import yaml
 from aiohttp import web
 from aiohttp.test_utils import RawTestServer
+from prometheus_client import REGISTRY
 
 from fivespot.cli.crds.definitions import render_rbac
 from fivespot.providers.sdk import SECRETS, Key
@@ -42,6 +43,7 @@ class QueueService:
 def kubeconfig(control_plane, tmp_path_factory):
     example = {"__name__": "busy"}
     exec(compile(SOURCE, "<busy.py>", "exec"), example)
+    REGISTRY.unregister(example["READS"])
     provider = example["BUSY"]
     api = control_plane.api
     control_plane.install_crds([provider.definition()])
@@ -89,6 +91,8 @@ async def test_it_lives_through_an_outage_and_a_new_token(control_plane, api, na
             secret = {"apiVersion": "v1", "kind": "Secret", "metadata": {"name": "queue-token", "namespace": HOME}}
             api.create({**secret, "stringData": {"token": f"{service.token}\n"}})
             await until("Busy", active=True)
+            [series] = re.findall(r"^queue_reads\S+", PAGE.read_text(), re.MULTILINE)
+            assert manager.metrics()[series] >= 1
 
             service.down = True
             # An edit spares the wait for the next poll.

@@ -7,6 +7,8 @@ from datetime import UTC, datetime, timedelta
 from pathlib import Path
 from typing import Any
 
+from prometheus_client import REGISTRY
+
 from fivespot.providers.sdk import (
     Context,
     Verdict,
@@ -48,4 +50,5 @@ def _run(text: str, name: str) -> tuple[Any, dict[str, Any]]:
     spaces: dict[str, Any] = {"__name__": "example"}
     # Not the path: pydantic would tokenize the page as Python in search of docstrings.
     exec(compile(text, f"<{PAGE.name}>", "exec"), spaces)
+    REGISTRY.unregister(spaces["READS"])
     return spaces[name], spaces
