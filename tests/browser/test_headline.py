@@ -3,7 +3,7 @@
 import pytest
 from playwright.sync_api import expect
 
-from browser.pages import PHONE, row, screenshot, violations
+from browser.pages import PHONE, row, violations
 from browser.site import open_site
 from fivespot.api import scheduledcapacity, scheduledmachineset
 from fivespot.api.scheduledcapacity import SCHEDULED_CAPACITIES
@@ -66,7 +66,6 @@ def test_the_headline_says_how_many_are_lent_at_night_and_how_many_are_back_in_t
     # Neither the disabled host nor the machine that cannot launch is promised.
     expect(coming.locator(".name b")).to_have_text(["9 machines and 1 capacity start"])
     assert violations(page) == []
-    screenshot(page, "morning")
 
     for problem in ("late", "error"):
         found = visit(site.address(f"problem={problem}")).locator(".row.machine .name")
