@@ -31,9 +31,9 @@ def site(chromium):
         machine("default/desk-3", HOURS, "nights", quick | {"deleteAfterSeconds": 7200}, **hers),
         machine("default/not-hers", HOURS, "nights", quick, owners={"users": ["ben"]}),
     ]
-    bens = new_reclaim("ben", november(24, 12), start=november(27, 11), until=november(27, 15), reason="<b>new disk")
+    bens = new_reclaim("ben", november(24, 12), start=november(27, 11), until=november(27, 15), reason="new disk")
     servers[1]["metadata"]["annotations"] = {bens.key: bens.encode()}
-    for_good = new_reclaim("ben", november(24, 12), start=november(2, 9).replace(year=2099))
+    for_good = new_reclaim("ben", november(24, 12), start=november(2, 9).replace(year=2099), reason="<b>retired")
     servers[2]["metadata"]["annotations"] = {for_good.key: for_good.encode()}
     nights = weekdays("Europe/Berlin", "19:00", "07:00", exceptions=[{"date": "2026-12-04"}])
     with open_site(november(24, 20, 50)) as site:
@@ -52,7 +52,8 @@ def test_an_owner_keeps_a_day_takes_a_server_back_and_undoes_it_on_a_phone(site,
     page = visit(site.address("view=mine"), timezone_id="Europe/Berlin", **PHONE)
     one, two, dialog = server(page, "desk-1"), server(page, "desk-2"), page.get_by_role("dialog")
     expect(page.locator(".standing")).to_have_text(["Lent until 07:00 tomorrow"] * 3)
-    expect(two).to_contain_text("Kept from 12:00 on Friday until 16:00 on FridayBy ben: <b>new disk")
+    expect(two).to_contain_text("Kept from 12:00 on Friday until 16:00 on FridayBy ben: new disk")
+    expect(server(page, "desk-3")).to_contain_text("By ben: <b>retired")
     expect(two.get_by_role("button", name="Undo")).to_have_count(0)
 
     press(one, "Keep it on")

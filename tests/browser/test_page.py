@@ -315,7 +315,8 @@ def test_the_keyboard_leads_to_the_remedy_and_back(bank: Site, visit: Visit) -> 
 
 @pytest.mark.parametrize(("screen", "options"), [("desktop", {}), ("dark", {"color_scheme": "dark"}), ("phone", PHONE)])
 def test_axe_finds_no_violation_in_any_view(bank: Site, visit: Visit, screen: str, options: dict[str, Any]) -> None:
-    page = visit(bank.address("schedule=risk/TimeBasedSpotSchedule/overnight"), **options)
+    all_rows = {"viewport": {"width": 1440, "height": 980}}
+    page = visit(bank.address("schedule=risk/TimeBasedSpotSchedule/overnight"), **all_rows | options)
 
     def check(**pictures: str) -> None:
         page.mouse.move(0, 0)
@@ -340,7 +341,7 @@ def test_axe_finds_no_violation_in_any_view(bank: Site, visit: Visit, screen: st
     page.get_by_role("link", name="Fleet").click()
     expect(page.get_by_role("row")).to_have_count(4)
     if screen == "desktop":
-        page.set_viewport_size({"width": 1440, "height": 600})
+        page.set_viewport_size({"width": 1440, "height": 650})
     check(desktop="fleet")
     report(f"axe, {screen}", "no violations in the timeline, the fleet and both panels")
 
