@@ -17,6 +17,7 @@ from support.doc_pages import manifests_of, read_page
 from support.environment import Environment
 from support.measurements import total
 from support.sandbox import shell_in, start_machine
+from support.transcript import replay
 
 DOCS = REPOSITORY / "docs"
 
@@ -63,7 +64,10 @@ def test_the_manager_exports_the_labels_that_the_table_of_metrics_states(environ
 
 
 def test_a_machine_is_put_on_a_schedule_and_taken_back(environment: Environment) -> None:
-    follow("guides/schedule-a-machine.md", environment, sandbox(environment, machine=False))
+    namespace = sandbox(environment, machine=False)
+    with tempfile.TemporaryDirectory() as folder:
+        replay("guides/schedule-a-machine.md", shell_in(Path(folder), environment.plane, namespace))
+    environment.delete_namespace(namespace)
 
 
 @pytest.mark.parametrize("page", ["guides/migrating-from-other-tools.md", "operate/monitoring.md"])

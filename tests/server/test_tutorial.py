@@ -43,9 +43,6 @@ def test_the_tutorial_works_from_top_to_bottom(demo: str, tmp_path: Path) -> Non
     kubectl = build(kubernetes_version()).kubectl
     user = shell_environment(tmp_path, kubectl, tmp_path / "demo.kubeconfig")
     replay("guides/tutorial.md", user)
-    # The hours of its report differ from run to run.
-    report = shell("fivespot report -l rack=r1 --month all", user).stdout
-    assert re.search(r"worker-1 +\S+ +1 +0 +100 % +0 +0 +100 %", report), report
 
 
 def test_forty_servers_are_lent_booked_and_reported(demo: str, tmp_path: Path) -> None:

@@ -9,13 +9,15 @@ import os
 import re
 import subprocess
 import sysconfig
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
 from pathlib import Path
 
-from .doc_pages import read_page
+from .doc_pages import Step, read_page
 
 DOCS = Path(__file__).resolve().parents[2] / "docs"
 
+_TEXT_BLOCK = re.compile(r"^```text\n(.*?)^```$", re.MULTILINE | re.DOTALL)
+_NODE_UID = re.compile(r"(?<=-)[0-9a-f]{8}(?=\.)")
 _VARYING = re.compile(
     r"\d{4}-\d\d-\d\dT[\d:]{8}(Z|[+-]\d\d:\d\d)"  # instants
     r"|[A-Z][a-z]{2} \d{4}-\d\d-\d\d \d\d:\d\d"
@@ -23,6 +25,7 @@ _VARYING = re.compile(
     r"|\d+ s(?= ahead| behind)"
     r"|\b[0-9a-f]{8}(-[0-9a-f-]{27})?\b"  # uids, and names that are made of them
     r"|\bv?\d+\.\d+\.\d+"  # releases
+    r"|(?<=hand-backs in )\d{4}-\d\d|\b\d+\.\d(?= \d)|(?<=- - )\d{4}-\d\d-\d\d"  # a report's month, hours and SINCE
 )
 
 
@@ -54,19 +57,52 @@ def replay(name: str | Path, environment: Mapping[str, str]) -> None:
     assert steps
     for file, text in files.items():
         Path(environment["HOME"], file).write_text(text)
-    updating = bool(os.environ.get("FIVESPOT_UPDATE_PAGES"))
-    updated, rest = "", page.read_text()
-    for step in steps:
+
+    def run(step: Step) -> str:
         done = shell(step.script, environment)
-        where = f"{name}:{step.line}: {step.script}\n{done.stdout}"
+        assert step.expected is not None or done.returncode == 0, f"{name}:{step.line}: {step.script}\n{done.stdout}"
+        return done.stdout
+
+    _compare(page, steps, run, _stable)
+
+
+def replay_section(name: str, section: str, run: Callable[[str], str]) -> None:
+    """Compare the commands of one section with what ``run`` returns for each. Only names of Nodes may differ."""
+    steps = read_page(DOCS / name, section).steps
+    assert steps
+    _compare(DOCS / name, steps, lambda step: run(step.script), lambda text: _NODE_UID.sub("*", _quoted(text)))
+
+
+def compare_text(name: str, after: str, output: str) -> None:
+    """Compare output that no command of the page prints with the first block of ``text`` after some words."""
+    page = DOCS / name
+    text = page.read_text()
+    block = _TEXT_BLOCK.search(text, text.index(after))
+    assert block is not None
+    if is_updating():
+        page.write_text(text[: block.start(1)] + _quoted(output) + text[block.end(1) :])
+    else:
+        assert block[1] == _quoted(output), f"{name}: after {after!r}:\n{output}"
+
+
+def is_updating() -> bool:
+    return bool(os.environ.get("FIVESPOT_UPDATE_PAGES"))
+
+
+def _compare(page: Path, steps: list[Step], run: Callable[[Step], str], essence: Callable[[str], str]) -> None:
+    lines = page.read_text().splitlines(keepends=True)
+    updated = "".join(lines[: steps[0].line])
+    rest = "".join(lines[steps[0].line :])
+    for step in steps:
+        output = run(step)
         if step.expected is None:
-            assert done.returncode == 0, where
-        elif updating:
+            continue
+        if is_updating():
             before, _, rest = rest.partition(f"$ {step.script}\n{step.expected}")
-            updated += f"{before}$ {step.script}\n{_quoted(done.stdout)}"
+            updated += f"{before}$ {step.script}\n{_quoted(output)}"
         else:
-            assert _stable(done.stdout) == _stable(step.expected), where
-    if updating:
+            assert essence(output) == essence(step.expected), f"{page.name}:{step.line}: {step.script}\n{output}"
+    if is_updating():
         page.write_text(updated + rest)
 
 
