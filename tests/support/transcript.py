@@ -17,7 +17,7 @@ from .doc_pages import Step, read_page
 DOCS = Path(__file__).resolve().parents[2] / "docs"
 
 _TEXT_BLOCK = re.compile(r"^```text\n(.*?)^```$", re.MULTILINE | re.DOTALL)
-_NODE_UID = re.compile(r"(?<=-)[0-9a-f]{8}(?=\.)")
+_UID = re.compile(r"\b[0-9a-f]{8}(-[0-9a-f-]{27}|(?=\.))")  # a whole one, or its start in a Node's name
 _VARYING = re.compile(
     r"\d{4}-\d\d-\d\dT[\d:]{8}(Z|[+-]\d\d:\d\d)"  # instants
     r"|[A-Z][a-z]{2} \d{4}-\d\d-\d\d \d\d:\d\d"
@@ -67,10 +67,10 @@ def replay(name: str | Path, environment: Mapping[str, str]) -> None:
 
 
 def replay_section(name: str, section: str, run: Callable[[str], str]) -> None:
-    """Compare the commands of one section with what ``run`` returns for each. Only names of Nodes may differ."""
+    """Compare the commands of one section with what ``run`` returns for each. Only uids may differ."""
     steps = read_page(DOCS / name, section).steps
     assert steps
-    _compare(DOCS / name, steps, lambda step: run(step.script), lambda text: _NODE_UID.sub("*", _quoted(text)))
+    _compare(DOCS / name, steps, lambda step: run(step.script), lambda text: _UID.sub("*", _quoted(text)))
 
 
 def compare_text(name: str, after: str, output: str) -> None:

@@ -4,14 +4,17 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import AsyncIterator
-from contextlib import asynccontextmanager
+from contextlib import AsyncExitStack, asynccontextmanager
 from datetime import UTC, datetime
+from pathlib import Path
 from typing import Any
 from zoneinfo import ZoneInfo
 
 from fivespot.api import scheduledmachineset
 from fivespot.cli.demo.cluster import FAMILIES, add_cluster
 from fivespot.cli.demo.sample import HOURS, STAND_INS, ZONE, embedded_spec
+from fivespot.controllers.messages.controller import add_messages
+from fivespot.controllers.messages.settings import MessageSettings
 from fivespot.controllers.scheduledmachine import Timings
 from fivespot.controllers.scheduledmachineset import SETS
 from fivespot.controllers.scheduledmachineset import build as build_sets
@@ -20,10 +23,12 @@ from fivespot.testing.cluster import EmbeddedCluster
 from fivespot.testing.clusterapi import SimulatedHosts
 from fivespot.testing.clusterapi.host import HostFault
 from fivespot.testing.system import EmbeddedSystem
+from support.messages import Post
 from support.rig import Rig, in_memory
 from support.transcript import replay_section
 
 OWNERS = ("ana@example.com", "ben@example.com")
+_CONTACT = "Platform team on 4711"
 _DAY = 86_400
 
 
@@ -39,9 +44,10 @@ def address(number: int) -> str:
 class Lab:
     """The set ``lab``, which lends ``lab-1``, ``lab-2`` and so on from 19:00 to 07:00 on weekdays."""
 
-    def __init__(self, rig: Rig, hosts: SimulatedHosts) -> None:
+    def __init__(self, rig: Rig, hosts: SimulatedHosts, stack: AsyncExitStack) -> None:
         self.rig = rig
         self._hosts = hosts
+        self._stack = stack
 
     def lend(self, *scripts: dict[str, Any], **handback: Any) -> None:
         """Create the set, with one host for each script of the simulated provider."""
@@ -64,6 +70,16 @@ class Lab:
             for number, script in enumerate(scripts, 1)
         ]
         self.rig.of(SETS, "lab").add({"template": {"spec": template}, "hosts": hosts})
+
+    async def turn_messages_on(self, secret: Path) -> Post:
+        post = Post(self.rig.cluster, secret, self._stack)
+        settings = MessageSettings(str(secret), message_timezone=ZONE, owner_domains=("example.com",))
+        manager = self.rig.cluster.manager(
+            name="messages",
+            setup=lambda manager: add_messages(manager, settings, post, namespace="default", contact=_CONTACT),
+        )
+        await self._stack.enter_async_context(manager)
+        return post
 
     def set_fault(self, number: int, fault: HostFault | None) -> None:
         """Begin a fault of a server, or end it."""
@@ -109,5 +125,9 @@ async def running_lab(runner: asyncio.Runner) -> AsyncIterator[Lab]:
     ):
         await cluster.install(scheduledmachineset.definition())
         await add_cluster(system)
-        async with system.manager(timings=Timings(clock_check=_DAY)), cluster.manager(build_sets, name="5spot-fleet"):
-            yield Lab(in_memory(system, runner=runner), hosts)
+        async with (
+            system.manager(timings=Timings(clock_check=_DAY)),
+            cluster.manager(build_sets, name="5spot-fleet"),
+            AsyncExitStack() as stack,
+        ):
+            yield Lab(in_memory(system, runner=runner), hosts, stack)

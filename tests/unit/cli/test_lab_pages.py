@@ -10,10 +10,11 @@ from structlog.testing import capture_logs
 from fivespot.apiserver.verbs import reviews
 from fivespot.cli.cluster import flags
 from fivespot.testing.virtual_time import VirtualTimeLoop
-from support.transcript import compare_text
+from support.transcript import DOCS, compare_text, is_updating
 from unit.cli.lab import OWNERS, running_lab
 
 HEALTHY = {}
+NEVER_JOINS = {"create": "Never"}
 
 
 @pytest.fixture
@@ -73,3 +74,64 @@ def test_a_node_says_how_long_it_has_left(lab):
     labels = lab.rig.named("lab-1").node()["metadata"]["labels"]
     lines = [f"{key}={labels[key]}" for key in sorted(labels) if key.endswith(("/minutes-left", "/until"))]
     compare_text("guides/jobs-that-fit.md", "at 03:00 the Node has", "\n".join(lines))
+
+
+def test_a_night_is_foreseen_and_a_server_that_is_switched_off_is_silent(lab):
+    lab.lend(HEALTHY, HEALTHY)
+    lab.until(2, "12:00")
+    lab.replay("guides/handback.md", "Set a deadline")
+    lab.until(2, "20:30")
+    lab.set_fault(2, "off")
+    lab.until(3, "08:00")
+    lab.replay("guides/handback.md", "Not confirmed")
+
+
+def test_a_refused_key_is_still_named_on_the_next_day(lab):
+    lab.lend(HEALTHY, NEVER_JOINS, HEALTHY)
+    lab.until(1, "19:01")
+    lab.fail_join(2, "failed to connect to host: not connected: ssh: unable to authenticate")
+    lab.until(2, "09:00")
+    lab.replay("operate/troubleshooting.md", "A server does not join")
+
+
+def test_a_refusal_of_the_guard_is_explained(lab):
+    lab.lend(HEALTHY, HEALTHY, NEVER_JOINS)
+    lab.until(1, "19:01")
+    lab.fail_join(3, "failed to run command: Process exited with status 170")
+    lab.until(1, "19:10")
+    lab.replay("operate/troubleshooting.md", "The guard refuses")
+
+
+def test_an_operator_confirms_a_server_that_was_cut_off(lab):
+    lab.lend(HEALTHY, enforceOnHost=False)
+    lab.until(2, "06:00")
+    lab.set_fault(1, "cut off")
+    lab.until(2, "08:00")
+    lab.replay("operate/troubleshooting.md", "A hand-back is not confirmed")
+
+
+def test_the_operators_and_the_owner_hear_of_a_late_server(lab, tmp_path):
+    lab.lend({"deleteAfterSeconds": 1800}, enforceOnHost=False)
+    lab.until(2, "06:40")
+    post = lab.rig.do(lab.turn_messages_on(tmp_path))
+    lab.until(2, "07:30")
+    for recipient, introduction in (("chat", "The operators get:"), (OWNERS[0], "Its owner gets this mail")):
+        late, _back = post.inboxes[recipient]
+        compare_text("operate/messages.md", introduction, f"Subject: {late.title}\n\n{late.body}")
+
+
+@pytest.mark.costly
+def test_the_report_has_a_lost_night_and_a_late_morning(lab, tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    lab.lend(HEALTHY, HEALTHY, HEALTHY)
+    lab.until(3, "12:00")
+    lab.set_fault(2, "sshd down")
+    lab.until(4, "12:00")
+    lab.set_fault(2, None)
+    lab.until(10, "06:00")
+    lab.run("hold lab-3 --until 07:12")
+    lab.until(13, "12:00")
+    lab.replay("guides/report.md", "Read the month")
+    picture = (tmp_path / "month.png").read_bytes()
+    if is_updating():
+        (DOCS / "images" / "report.png").write_bytes(picture)

@@ -253,7 +253,8 @@ class Server:
         verb, unit = (word for word in arguments if not word.startswith("-"))
         if verb == "is-active":
             active = self.guard_runs if unit == GUARD else unit == self.layout.unit and self.kubelet in self.processes
-            return Result("active") if active else Result("inactive", 3)
+            state = "active" if active else "inactive"
+            return Result("" if "--quiet" in arguments else state, 0 if active else 3)
         if verb == "enable":
             self.enabled.add(unit)
         if verb == "disable":

@@ -5,6 +5,7 @@ from __future__ import annotations
 import pytest
 
 from fivespot.contract.guard import StopCause
+from support.transcript import compare_text, replay_section
 
 from .kernel import GIB, MEMORY, Process
 from .server import EVENING, HOUR, Server
@@ -122,3 +123,13 @@ def test_status_names_a_volume_that_could_not_be_unmounted(server: Server) -> No
     server.scripts.add_program("umount", "exit 32")
     status = server.command("take-back")
     assert (status.code, volume in status.output) == (0, True)
+
+
+def test_the_owners_page_shows_what_status_prints(server: Server) -> None:
+    page = "guides/your-server.md"
+    server.lend(EVENING + 12 * HOUR - 30)
+    server.write("sys/fs/cgroup/kubepods.slice/memory.max", f"{MEMORY - 2 * GIB}\n")
+    replay_section(page, "The guard", lambda line: server.command(line.removeprefix("fivespot-host ")).output)
+    server.command("take-back")
+    server.reset()
+    compare_text(page, "After a take-back and the reset", server.command("status").output)

@@ -22,6 +22,7 @@ from fivespot.controllers.messages.settings import MessageSettings
 from fivespot.runtime import ConfigError
 from support.inboxes import MailServer, Webhook
 from support.sending import SENT, TOKEN, late, send
+from support.transcript import compare_text
 
 MARKUP = "<!channel> <at>boss</at> @everyone [pay](https://example.com/x) <img src=x> Zoë"
 
@@ -200,6 +201,13 @@ def test_the_command_tries_every_destination_and_fails_if_one_does(mail, webhook
     assert "404" in result.output
     assert TOKEN not in result.output
     assert [each.recipients for each in mail.mails] == [["ana@example.com"]]
+
+
+def test_the_manual_shows_what_the_command_prints(mail, webhook, tmp_path):
+    (tmp_path / "teams").write_text(f"json://{webhook.address}")
+    (tmp_path / "owners").write_text(mail.url)
+    result = CliRunner().invoke(cli, ["test-message", f"--message-destinations={tmp_path}", "--owner=you@example.com"])
+    compare_text("operate/messages.md", "It prints a line for each key", result.output)
 
 
 async def test_owners_are_not_told_through_anything_but_mail(webhook):
