@@ -129,7 +129,8 @@ def test_the_owners_page_shows_what_status_prints(server: Server) -> None:
     page = "guides/your-server.md"
     server.lend(EVENING + 12 * HOUR - 30)
     server.write("sys/fs/cgroup/kubepods.slice/memory.max", f"{MEMORY - 2 * GIB}\n")
-    replay_section(page, "The guard", lambda line: server.command(line.removeprefix("fivespot-host ")).output)
+    # The stand-in for systemctl prints an empty line even when it is quiet.
+    replay_section(page, "The guard", lambda line: server.command(line.removeprefix("fivespot-host ")).output.rstrip())
     server.command("take-back")
     server.reset()
     compare_text(page, "After a take-back and the reset", server.command("status").output)
