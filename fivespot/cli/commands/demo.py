@@ -57,7 +57,7 @@ def demo(**given: Any) -> None:
     join from a second terminal.
 
     In the scenario lab, forty servers are lent for a night, which takes about a minute. An owner keeps one, and one
-    comes back late. The scenario office has three schedules, six machines and a guide that suggests what to try. It
+    goes silent. The scenario office has three schedules, six machines and a guide that suggests what to try. It
     begins on a Monday at 07:50 in Berlin, and a working day takes ten minutes.
 
     \b

@@ -13,7 +13,7 @@ from typing import Final
 from fivespot.cli.board.model import Board
 from fivespot.contract.reclaim import Reclaim
 from fivespot.controllers.scheduledmachineset import SETS
-from fivespot.lending.health import Code, State
+from fivespot.lending.health import State
 from fivespot.lending.kinds import SCHEDULED_MACHINES
 from fivespot.runtime import Resource
 from fivespot.testing.clusterapi import SimulatedHosts
@@ -41,7 +41,7 @@ _SCHEDULE: Final = "lab-nights"
 _SERVERS: Final = tuple(f"lab-{number}" for number in range(1, 41))
 _OWNERS: Final = (OWNER, "climate@example.com", "genomics@example.com", "imaging@example.com", "robotics@example.com")
 _KEPT_SERVER: Final = "lab-3"
-_LATE_SERVER: Final = "lab-24"
+_SILENT_SERVER: Final = "lab-24"
 
 
 def scenario(today: date) -> Scenario:
@@ -60,7 +60,7 @@ def scenario(today: date) -> Scenario:
     all_hosts = {"spec": {"hosts": [_host(name) for name in _SERVERS]}}
     start = monday(18, 50)
     hosts = SimulatedHosts()
-    late_host = hosts[_address_of(_LATE_SERVER)]
+    silent_host = hosts[_address_of(_SILENT_SERVER)]
     return Scenario(
         hosts=hosts,
         start=start,
@@ -69,17 +69,17 @@ def scenario(today: date) -> Scenario:
         actions=[
             OperatorAction(monday(18, 30), "kubectl apply -f lab.yaml", SETS, _SET, all_hosts),
             _keep_server(monday(21, 30), until=tuesday(12, 0)),
-            _set_teardown(tuesday(6, 44), "Never", "loses its network", lambda: late_host.fail("cut off")),
-            _set_teardown(tuesday(17, 0), "Succeed", "answers again", late_host.recover),
+            _set_teardown(tuesday(6, 44), "Never", "loses its network", lambda: silent_host.fail("cut off")),
+            _set_teardown(tuesday(17, 0), "Succeed", "answers again", silent_host.recover),
         ],
         idle=[(monday(19, 12), monday(21, 27)), (monday(21, 44), tuesday(6, 42))],
-        example_machine=_LATE_SERVER,
+        example_machine=_SILENT_SERVER,
         chapters=[
             Chapter(start, _before_the_night),
             Chapter(monday(19, 0), _joining),
             Chapter(monday(21, 31), _kept_by_owner),
             Chapter(tuesday(6, 42), _handing_back),
-            Chapter(tuesday(7, 1), _morning, f"fivespot why {_LATE_SERVER}; fivespot report --by owner"),
+            Chapter(tuesday(7, 1), _morning, f"fivespot why {_SILENT_SERVER}; fivespot report --by owner"),
             Chapter(tuesday(17, 0), _afterwards, "fivespot report --by owner"),
         ],
     )
@@ -134,10 +134,10 @@ def _keep_server(at: datetime, *, until: datetime) -> OperatorAction:
 
 
 def _set_teardown(at: datetime, outcome: str, event: str, on_host: Callable[[], None]) -> OperatorAction:
-    """Tell the simulated infrastructure provider how its clean-up of the late server ends."""
+    """Tell the simulated infrastructure provider how its clean-up of the silent server ends."""
     change = {"spec": {"delete": outcome}}
-    remark = f"# the simulated server {_LATE_SERVER} {event}"
-    return OperatorAction(at, remark, STAND_INS.machine, _LATE_SERVER, change, on_host)
+    remark = f"# the simulated server {_SILENT_SERVER} {event}"
+    return OperatorAction(at, remark, STAND_INS.machine, _SILENT_SERVER, change, on_host)
 
 
 def _servers(board: Board) -> list[LendingSummary]:
@@ -180,8 +180,8 @@ def _handing_back(board: Board) -> str:
 
 
 def _morning(board: Board) -> str:
-    late = [f"{row.name} ({whose(row.owners)})" for row in _servers(board) if row.health.problem(Code.LATE)]
-    return f"{_back(board)} are back. Late: {listed(late) or 'none'}."
+    in_doubt = [f"{row.name} ({whose(row.owners)})" for row in _servers(board) if row.health.not_confirmed]
+    return f"{_back(board)} are back. Not confirmed, and left to its guard: {listed(in_doubt) or 'none'}."
 
 
 def _afterwards(board: Board) -> str:

@@ -115,14 +115,15 @@ def test_machines_come_and_go_and_ctrl_c_leaves_nothing(tmp_path: Path) -> None:
 
 
 @pytest.mark.costly
-def test_the_lab_is_lent_for_a_night_and_the_late_server_is_named_with_its_owner(tmp_path: Path) -> None:
+def test_the_lab_is_lent_for_a_night_and_the_silent_server_is_named_with_its_owner(tmp_path: Path) -> None:
     with demo(tmp_path, "--scenario", "lab", "--speed", "3600") as running:
         read_until(running, r"Mon 19:.*ScheduledMachineSet/lab .*40 of 40")
         read_until(running, r"Mon 21:.*ScheduledMachine/lab-3 +Inactive \(Reclaimed\).*genomics@example.com")
+        read_until(running, r"Tue 06:4.*ScheduledMachine/lab-24 .*silent since")
         read_until(running, r"Tue 06:4.*ScheduledMachine/lab-40 +confirmed free")
-        read_until(running, r"Tue 07:00.*ScheduledMachine/lab-24 .*HandbackOverdue")
         morning = read_until(running, r"Tue 07:01.*39 of 40.*")[0]
         assert re.findall(r"lab-\d+|\w+@example.com", morning) == ["lab-24", "imaging@example.com"]
+        read_until(running, r"Tue 08:00.*ScheduledMachine/lab-24 .*TeardownOverdue")
         read_until(running, r"Tue 17:.* Machine/lab-24 +gone")
         running.send_signal(signal.SIGINT)
         running.communicate(timeout=HANG_SECONDS)
