@@ -47,6 +47,21 @@ def add_late(post, name, namespace="default", **spec):
 
 
 @pytest.mark.virtual_time
+@pytest.mark.contract("G11")
+async def test_a_start_in_a_window_that_never_closes_is_told_after_three_days(post):
+    late = {"type": "Late", "status": "True", "reason": "NotReadyInTime"}
+    late["lastTransitionTime"] = rfc3339(post.at(5) - timedelta(days=3))
+    rig = in_memory(post.cluster, "desk", "default")
+    rig.api.create(rig.body() | {"status": {"phase": "Active", "message": "no route", "conditions": [late]}})
+    await post.start()
+    await post.until(4)
+    assert post.counts() == {}
+    await post.until(9)
+    [message] = post.inboxes["chat"]
+    assert "no route" in message.body
+
+
+@pytest.mark.virtual_time
 @pytest.mark.contract("G1")
 async def test_two_thousand_servers_that_become_late_within_a_minute_give_one_readable_message(post):
     await post.start()
