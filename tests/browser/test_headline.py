@@ -77,4 +77,6 @@ def test_the_headline_says_how_many_are_lent_at_night_and_how_many_are_back_in_t
         expect(page.get_by_role("dialog")).to_contain_text(text)
     assert violations(page) == []
     phone = visit(site.address(), **PHONE)
-    expect(phone.get_by_text("default/lab-11")).to_be_in_viewport()
+    # The card has room for three, and names one machine for each kind of problem first.
+    for name in ("lab-7", "gpu", "lab-5"):
+        expect(phone.get_by_text(f"default/{name}")).to_be_in_viewport()
