@@ -90,7 +90,10 @@ class _Rules:
         self.counts = member.counts
         self.lent = Spans([(lending.created, lending.gone)])
         # Cluster API links a restored Machine to its Node only once the provider has reported it again.
-        linked = member.free - member.arriving.lately(member.terms.boot)
+        # The provider waits for the end of a pause.
+        arrivals = (span for span in member.arriving if span[1] > lending.created)
+        self.unlinked = Spans((begin, (~member.frozen).first(end) + member.terms.boot) for begin, end in arrivals)
+        linked = member.free - self.unlinked - member.arriving.lately(member.terms.boot)
         self.told = (linked - stay.silent & Spans([(stay.joined, lending.released)])).lasted(PROMPT)
         """The time in which the host knows what the manager wants."""
         later = [each.created for each in member.notes.lendings if each.name == lending.name]
@@ -229,7 +232,7 @@ class _Rules:
         if stay.guarded:
             seen_lent = (self.member.attended & Spans([(stay.joined, self.lending.gone)])).lasted(PROMPT)
             return bool(seen_lent) and not Spans([(stay.freed, self.lending.gone + ROUNDING)]) - stay.silent
-        not_ready = (stay.silent.lasted(_NOT_READY_AFTER) & self.member.attended).lasted(PROMPT)
+        not_ready = (stay.silent.lasted(_NOT_READY_AFTER) & self.member.attended - self.unlinked).lasted(PROMPT)
         return self.lending.released in not_ready
 
     def said_back(self):

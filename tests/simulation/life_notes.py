@@ -175,6 +175,8 @@ class Notes:
             self.former[event.new.name] = _totals(former.get("total") or {}, *(former.get("leaving") or {}).values())
             if event.deleted:
                 del self.former[event.new.name]
+            if event.deleted and self.carrying:
+                self.departed = []
         elif plural in CHILDREN:
             self._child(at, plural, event)
 

@@ -276,7 +276,18 @@ class Member:
 
     def wanted(self):
         unwanted = self.closing(PROMPT) | self.broken | self.disabled | self.deleting | self.taken_back | self.blocked
+        unwanted |= self.stopped_by_former_name()
         return self.free - unwanted - self.kept_down() - self.held - self.arriving.lately(_RESTORE_WAIT)
+
+    def stopped_by_former_name(self):
+        """B15.7: the stops of a removed name whose server this spec had before its address was edited."""
+        found = Spans()
+        for stop in self.notes.stops:
+            removed = self.notes.when(stop.name, lambda seen: seen.deleting or not seen.enabled)
+            same = self.when(lambda seen, stop=stop: one_server(seen.server, stop.server))
+            due = max(stop.made, stop.begin - RESERVE - self.terms.drain)
+            found |= Spans([(max(due, (same & removed).first(0)), stop.end)]) & removed - same
+        return found
 
     def kept_down(self):
         """B18.9: the rest of each window in which the guard has freed the server that this spec has."""
