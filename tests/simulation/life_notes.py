@@ -199,6 +199,9 @@ class Notes:
             seen = next(seen for _, _, seen in reversed(list(self.seen[name].spans())) if seen)
             self.lendings.append(Lending(name, seen.side, seen.server, at))
             self.note(at, f"{name}: CREATED on {seen.server}")
+        if event.old is None and plural == "simulatedmachines" and lending is not None:
+            # The spec can be edited while the creations are under way. This object has the address that is joined.
+            lending.server = _server(event.new.decode()["spec"], {"hostID": lending.server.host_id})
         if lending is None or event.old is None:
             return
         if plural == "machines" and event.new.decode()["spec"].get("providerID"):
