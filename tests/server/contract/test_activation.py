@@ -131,15 +131,6 @@ def test_a_machine_deleted_by_other_hands_is_replaced_after_a_wait(rig: Rig, con
     rig.api.delete(*MACHINES, rig.name, rig.namespace)
     status = rig.wait_phase("ShuttingDown", "MachineDeleting")
     assert "shutdownRequestedTime" not in status, "nobody wanted it down"
-    deleting = {
-        "type": "Deleting",
-        "status": "True",
-        "reason": "DrainingNode",
-        "message": "Drain not completed yet",
-        "lastTransitionTime": "2026-11-01T00:00:00Z",
-    }
-    rig.api.patch_status(*MACHINES, rig.name, rig.namespace, {"conditions": [deleting]})
-    eventually(lambda: "Drain not completed yet" in rig.status["message"], what="what the deletion waits for")
     assert rig.status["replacements"]["uid"] == before["Machine"]
     rig.let_machine_go()
     status = rig.wait_phase("Pending", "ReplacementDelayed")
@@ -281,3 +272,24 @@ def hold(rig: Rig, kind: tuple[str, str]) -> None:
 
 def release(rig: Rig, kind: tuple[str, str]) -> None:
     rig.api.patch(*kind, rig.name, rig.namespace, {"metadata": {"finalizers": None}})
+
+
+@pytest.mark.contract("B1.3", "B5.7")
+def test_a_deletion_by_other_hands_says_what_it_waits_for(rig: Rig) -> None:
+    rig.create()
+    rig.active(True)
+    rig.wait_made()
+    rig.wait_phase("Active")
+    rig.hold_machine()
+    rig.api.delete(*MACHINES, rig.name, rig.namespace)
+    rig.wait_phase("ShuttingDown", "MachineDeleting")
+    deleting = {
+        "type": "Deleting",
+        "status": "True",
+        "reason": "DrainingNode",
+        "message": "Drain not completed yet",
+        "lastTransitionTime": "2026-11-01T00:00:00Z",
+    }
+    rig.api.patch_status(*MACHINES, rig.name, rig.namespace, {"conditions": [deleting]})
+    eventually(lambda: "Drain not completed yet" in rig.status["message"], 30, what="what the deletion waits for")
+    rig.let_machine_go()
