@@ -101,6 +101,7 @@ def test_get_shows_the_columns_that_people_know(installed: ControlPlane) -> None
         "SCHEDULENAME",
         "LATE",
         "NOTCONFIRMED",
+        "STARTMISSED",
     ]
     assert narrow[1][:7] == ["sample", "ShuttingDown", "true", "false", "true", "TimeBasedSpotSchedule", "false"]
     wide = kubectl("get", "sm", "-n", namespace, "-o", "wide")
