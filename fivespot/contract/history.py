@@ -142,6 +142,10 @@ class History(msgspec.Struct, gc=False, omit_defaults=True):
                 found.append(Period(wanted, ready, unwanted, gone, "late-start" in rest, "late-handback" in rest))
         return found
 
+    def all_periods(self) -> list[Period]:
+        """Return the past periods and the current one, oldest first."""
+        return [*self.past(), *filter(None, [self.current])]
+
     def totals(self, now: datetime) -> dict[str, Totals]:
         """Return the totals by month in UTC, such as ``2027-01``, with the current period as it stands at ``now``."""
         found = {line[:7]: Totals.read(line) for line in self.months.splitlines()}

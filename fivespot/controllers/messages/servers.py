@@ -166,7 +166,7 @@ def _quiet_until(health: Health, status: Status) -> datetime:
 
 def _periods(status: Status) -> list[Period]:
     history = read_history(status.raw.get("history"))
-    return [] if history is None else [*history.past(), *filter(None, [history.current])]
+    return [] if history is None else history.all_periods()
 
 
 def _missed_window(health: Health, periods: list[Period]) -> datetime | None:

@@ -230,7 +230,7 @@ def _never_ready(status: Status, created: datetime | None) -> bool:
     """Whether the period in which the last Machine was created had no ready node."""
     if created is None or (history := read_history(status.raw.get("history"))) is None:
         return False
-    periods = [*history.past(), *filter(None, [history.current])]
+    periods = history.all_periods()
     # By their ends, because the manager may note a period's beginning after it has created the Machine.
     since = [period for period in periods if (period.unwanted or created) >= created]
     return bool(since) and all(period.ready is None for period in since)

@@ -23,7 +23,7 @@ def past(stored: object) -> msgspec.Raw:
     history = read_history(stored)
     if history is None:
         return NO_PAST
-    periods = [*history.past(), *filter(None, [history.current])]
+    periods = history.all_periods()
     activations = sum(history.counted(line[:7]).activations for line in history.months.splitlines())
     # The totals reach further back than the periods that are kept.
     since = periods[0].wanted if 0 < len(periods) < activations else history.since
