@@ -140,7 +140,7 @@ def follow_host(known: Host, facts: HostFacts) -> Host:
     if evidence is not None and not (evidence.guarded or evidence.doubt or evidence.window_start or moved):
         evidence = None
     standing = (each for each in unconfirmed if each.machine_uid not in facts.settled)
-    return Host(evidence, tuple(_judged_again(each, facts) for each in standing))
+    return Host(evidence, tuple(_escalate_silent_handback(each, facts) for each in standing))
 
 
 def is_on_former_server(machine: MachineView, named: Server | None) -> bool:
@@ -210,7 +210,7 @@ def left_in_doubt(evidence: HostStatus, now: datetime) -> UnconfirmedHandback:
     )
 
 
-def _judged_again(handback: UnconfirmedHandback, facts: HostFacts) -> UnconfirmedHandback:
+def _escalate_silent_handback(handback: UnconfirmedHandback, facts: HostFacts) -> UnconfirmedHandback:
     """Stop relying on a silent guard if the server is wanted back before its time. No Machine is left to tell it."""
     if handback.stop_time is None or facts.due_back is None or handback.stop_time <= max(facts.due_back, facts.now):
         return handback

@@ -20,7 +20,7 @@ class OtherDoubt(NamedTuple):
 
 
 def other_doubt(servers: Servers, name: Name) -> OtherDoubt | None:
-    """Return the most urgent such hand-back; None if there is none."""
+    """Return the most urgent unconfirmed hand-back that another name of the server reports, if there is one."""
     doubts = (doubt for doubt in servers.of(name).doubts() if doubt.reported_by != name.key)
     if (worst := min(doubts, key=lambda doubt: doubt.handback.silent, default=None)) is None:
         return None

@@ -105,7 +105,9 @@ def _open(known: dict[str, Case], server: WatchedServer, concerns: Iterable[Conc
     for concern in sorted(concerns, key=lambda concern: _URGENCY[concern.news]):
         if concern.topic in cases:
             continue
-        before = known.get(concern.topic) or next((case for case in known.values() if _goes_on(case, concern)), None)
+        before = known.get(concern.topic) or next(
+            (case for case in known.values() if _continues_case(case, concern)), None
+        )
         if before is not None:
             del known[before.topic]
         case = _with_concern(before, server, concern, now)
@@ -113,7 +115,7 @@ def _open(known: dict[str, Case], server: WatchedServer, concerns: Iterable[Conc
     return cases
 
 
-def _goes_on(case: Case, concern: Concern) -> bool:
+def _continues_case(case: Case, concern: Concern) -> bool:
     """Whether a concern is the problem of a case although the topic differs."""
     if concern.news is News.NOT_CONFIRMED:
         # Release 0.5.0 has told of the oldest hand-back only.

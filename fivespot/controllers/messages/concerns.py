@@ -19,7 +19,7 @@ from fivespot.lending.host_status import UnconfirmedHandback
 from fivespot.runtime.objects import Key, rfc3339
 
 from .ledger import News
-from .servers import WatchedServer, address_of_lent
+from .servers import WatchedServer, machine_address
 
 _OBSTACLE_PATIENCE: Final = timedelta(hours=1)
 _ENDLESS_START: Final = timedelta(days=3)
@@ -93,7 +93,7 @@ def teardown_topic(server: WatchedServer) -> str:
 
 def _present_handback(server: WatchedServer, health: Health, now: datetime) -> Concern | None:
     evidence = server.status.host
-    address = (evidence and address_of_lent(evidence)) or server.address
+    address = (evidence and machine_address(evidence)) or server.address
     due = health.deadline.gone_by
     if (risk := health.problem(Code.AT_RISK)) is not None:
         return Concern(News.AT_RISK, server.machine_uid, address, risk.message, due)
@@ -116,7 +116,7 @@ def _present_handback(server: WatchedServer, health: Health, now: datetime) -> C
 
 
 def _doubt(server: WatchedServer, handback: UnconfirmedHandback) -> Concern:
-    address = address_of_lent(handback) or server.address
+    address = machine_address(handback) or server.address
     return Concern(News.NOT_CONFIRMED, handback.machine_uid, address, describe_doubt(handback), handback.since)
 
 

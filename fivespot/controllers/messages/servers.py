@@ -153,7 +153,7 @@ def read_watched(obj: Object, settings: MessageSettings) -> WatchedServer:
     )
 
 
-def address_of_lent(lent: LentServer) -> str:
+def machine_address(lent: LentServer) -> str:
     """Name the server that a Machine was made for. The spec may name another one by now."""
     return _address(read_server(lent.server)) or clean(lent.provider_id, _NAME_BYTES)
 

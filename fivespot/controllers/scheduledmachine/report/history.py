@@ -53,7 +53,7 @@ def with_history(snapshot: Snapshot, plan: Plan, times: Timeliness, status: dict
         exists=exists,
         late=late_reason(status),
         ready_changed=host.vacated or ready_changed,
-        deadline=None if _kept_without_receipt(snapshot) else stored.handback_deadline,
+        deadline=None if _deadline_kept_without_receipt(snapshot) else stored.handback_deadline,
         renewed=machine is not None and machine.head.uid != stored.machine_uid,
         # Leftovers, and a Machine that only status names, do not take back a hand-back that has begun.
         leaving=exists and (machine is None or machine.deleting or DeleteMachine in map(type, plan.steps)),
@@ -73,7 +73,7 @@ def with_history(snapshot: Snapshot, plan: Plan, times: Timeliness, status: dict
     return status
 
 
-def _kept_without_receipt(snapshot: Snapshot) -> bool:
+def _deadline_kept_without_receipt(snapshot: Snapshot) -> bool:
     """B18.14: whether the server ran no jobs after its deadline, although nothing dates its return."""
     stored = snapshot.stored
     if stored.host.evidence is None:

@@ -49,7 +49,7 @@ def _judge_window(snapshot: Snapshot, standing: Condition | None) -> Condition |
     history = read_history(status.raw.get("history"))
     period = None if history is None else history.current
     health = health_of(status, snapshot.head.generation)
-    if period is None or period.ready is not None or not _had_its_chance(snapshot, status, health):
+    if period is None or period.ready is not None or not _start_has_failed(snapshot, status, health):
         return standing
     cause = health.problem(Code.FAILED) or health.problem(Code.HELD)
     reason = _NEXT_REASON.get(standing.reason if standing else "", Reason.MISSED_ONCE)
@@ -63,7 +63,7 @@ def _judge_window(snapshot: Snapshot, standing: Condition | None) -> Condition |
     return Condition(ConditionType.START_MISSED, "True", reason, message)
 
 
-def _had_its_chance(snapshot: Snapshot, status: Status, health: Health) -> bool:
+def _start_has_failed(snapshot: Snapshot, status: Status, health: Health) -> bool:
     if status.start_requested is None:
         # A hold, the stop or its turn in a set has kept it down.
         return False
