@@ -25,7 +25,8 @@ from fivespot.lending.control_inputs import (
 )
 from fivespot.lending.controls import Want
 from fivespot.lending.deadline import DeadlineTerms
-from fivespot.lending.health import Code, Health, State, health_of
+from fivespot.lending.health import Health, State, health_of
+from fivespot.lending.problems import Code
 from fivespot.lending.status import Status, mapping_at, read_instant, text_at, value_at
 from fivespot.runtime.objects import replace
 

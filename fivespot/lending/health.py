@@ -6,20 +6,13 @@ repeat :class:`Grade`, and a test proves them equal.
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Sequence
 from datetime import datetime, timedelta
 from enum import IntEnum, StrEnum
 from typing import Final, NamedTuple
 
 from fivespot.api import ConditionType, Phase, Reason
-from fivespot.api.names import CapacityCondition, CapacityPhase, CapacityReason
-from fivespot.contract import (
-    PROVIDER_CRD_NOT_INSTALLED,
-    PROVIDER_NOT_FOUND,
-    PROVIDER_NOT_READY,
-    PROVIDER_UNREADABLE,
-    STATUS_ACTIVE_MISSING,
-)
+from fivespot.api.names import CapacityCondition, CapacityPhase
 from fivespot.contract.late import HANDBACK_OVERDUE, HELD_PAST_CLOSE, NODE_LOST, NOT_READY_IN_TIME, TEARDOWN_OVERDUE
 from fivespot.contract.reclaim import Reclaim
 from fivespot.runtime.objects import rfc3339
@@ -28,25 +21,19 @@ from .bookings import first_booking
 from .controls import CAUSES, Want
 from .deadline import NO_DEADLINE, Deadline, DeadlineState, reported_deadline
 from .host_status import HostStatus
+from .problems import (
+    SCHEDULE_FAILS,
+    SCHEDULE_MISSING,
+    Code,
+    Problem,
+    Severity,
+    lacks_target,
+    problems_of,
+    problems_of_set,
+)
 from .silence import describe_teardown, guard_keeps, runs_no_jobs_after, teardown_due
-from .status import HostCounts, StatedCondition, Status, value_at
+from .status import HostCounts, Status, value_at
 
-WORKLOAD_CONDITIONS: Final = (
-    ConditionType.CHILD_CLUSTER_REACHABLE,
-    ConditionType.NODE_TAINTED,
-    ConditionType.KATA_CONFIGURED,
-    ConditionType.RECLAIM_ARMED,
-    ConditionType.NODE_RETURNED,
-)
-"""The conditions that the controllers of workload clusters write. The first is the cause of the others."""
-REMARKS: Final = (
-    Reason.MEMBER_EDITED,
-    Reason.MEMBER_KEPT,
-    Reason.WAITING_FOR_SERVER,
-    Reason.SERVER_TAKEN_BACK,
-    Reason.WAITING_FOR_RESTORE,
-)
-"""The reasons in a set's ``status.trouble`` for a host that works as it is."""
 PATIENCE: Final = timedelta(seconds=60)
 """The time that a working controller may take to report a change."""
 NOT_UP: Final = (NOT_READY_IN_TIME, NODE_LOST)
@@ -56,9 +43,6 @@ NOT_KEPT_FROM_OWNER: Final = (*NOT_UP, TEARDOWN_OVERDUE)
 OUTRANK_SCHEDULE: Final = frozenset(want for want, cause in CAUSES.items() if not cause.by_schedule)
 
 _PHASES: Final = frozenset({*Phase, *CapacityPhase})
-_NOT_CONFIRMED: Final = (Reason.NO_RECEIPT, Reason.NODE_NOT_READY, Reason.HOST_SILENT)
-_SCHEDULE_FAILS: Final = (PROVIDER_NOT_READY, PROVIDER_UNREADABLE)
-_SCHEDULE_MISSING: Final = (PROVIDER_CRD_NOT_INSTALLED, PROVIDER_NOT_FOUND, STATUS_ACTIVE_MISSING)
 
 
 class State(StrEnum):
@@ -72,58 +56,6 @@ class State(StrEnum):
     GRACE = "grace"
     DRAINING = "draining"
     """It is on its way back: draining, being torn down, or still running after that."""
-
-
-class Severity(IntEnum):
-    """The weight of a problem. An error fails ``why`` and ``doctor``; from a warning on, a view shows trouble."""
-
-    NOTE = 0
-    WARNING = 1
-    ERROR = 2
-
-
-class Code(StrEnum):
-    """The problems, the most urgent first."""
-
-    LATE = "Late"
-    FAILED = "Failed"
-    UNREADABLE = "Unreadable"
-    OUT_OF_DATE = "OutOfDate"
-    NO_VERDICT = "NoVerdict"
-    NOT_LAUNCHABLE = "NotLaunchable"
-    WORKLOAD_ACCESS = "WorkloadAccessFailed"
-    HOSTS_IN_TROUBLE = "HostsInTrouble"
-    NOT_CONFIRMED = "NotConfirmed"
-    AT_RISK = "HandbackAtRisk"
-    START_MISSED = "StartMissed"
-    UNKNOWN_FIELDS = "UnknownFields"
-    HOST_WARNINGS = "HostWarnings"
-    HELD = "Held"
-    PENDING = "Pending"
-
-
-_SEVERITY: Final = {
-    Code.NOT_CONFIRMED: Severity.WARNING,
-    Code.AT_RISK: Severity.WARNING,
-    Code.START_MISSED: Severity.WARNING,
-    Code.UNKNOWN_FIELDS: Severity.WARNING,
-    Code.HOST_WARNINGS: Severity.WARNING,
-    Code.HELD: Severity.NOTE,
-    Code.PENDING: Severity.NOTE,
-}
-
-
-class Problem(NamedTuple):
-    """Something that is wrong. Branch on ``code`` and ``reason``, never on ``message``."""
-
-    code: Code
-    reason: str
-    message: str
-    since: datetime | None = None
-
-    @property
-    def severity(self) -> Severity:
-        return _SEVERITY.get(self.code, Severity.ERROR)
 
 
 class Grade(IntEnum):
@@ -310,7 +242,7 @@ class Health(NamedTuple):
     def obstacle(self) -> Problem | None:
         """The reason why it cannot start at all: its schedule is missing, or it is not launchable."""
         schedule = self.problem(Code.NO_VERDICT)
-        missing = schedule is not None and schedule.reason in _SCHEDULE_MISSING
+        missing = schedule is not None and schedule.reason in SCHEDULE_MISSING
         return schedule if missing else self.problem(Code.NOT_LAUNCHABLE)
 
     @property
@@ -329,7 +261,7 @@ def health_of(status: Status, generation: int) -> Health:
     :param generation: its ``metadata.generation``.
     """
     counts, current = status.counts, status.observed_generation == generation
-    problems = tuple(_problems(status) if counts is None else _problems_of_set(status, counts))
+    problems = tuple(problems_of(status) if counts is None else problems_of_set(status, counts))
     codes = {each.code for each in problems}
     wanted = status.condition(ConditionType.SCHEDULED).is_true if counts is None else counts.wanted > 0
     # A capacity is Ready once its number is written, and Reconciling until its replicas are there.
@@ -393,90 +325,6 @@ def _awaited(status: Status, codes: set[Code], state: State) -> Awaited:
     return Awaited(follows, verdict if follows else None, status.next_cleanup if state is State.GRACE else None)
 
 
-def _problems(status: Status) -> Iterator[Problem]:
-    ready, late = status.condition(ConditionType.READY), status.condition(ConditionType.LATE)
-    if late.is_true:
-        yield _from(Code.LATE, late)
-    yield from _failure(status)
-    if (machine := status.condition(ConditionType.MACHINE_READY)).status == "Unknown":
-        yield _from(Code.UNREADABLE, machine)
-    elif ready.reason == CapacityReason.TARGET_UNREACHABLE:
-        yield _from(Code.UNREADABLE, ready)
-    if (resolved := status.condition(ConditionType.SPOT_SCHEDULE_RESOLVED)) and not resolved.is_true:
-        yield _from(Code.NO_VERDICT, resolved)
-    launch = status.condition(ConditionType.LAUNCHABLE)
-    # A field that is dropped does not keep the machine from being created.
-    dropped = launch.is_false and launch.reason == Reason.UNKNOWN_FIELDS
-    if launch.is_false and not dropped:
-        yield _from(Code.NOT_LAUNCHABLE, launch)
-    elif _lacks_target(status):
-        yield _from(Code.NOT_LAUNCHABLE, status.condition(CapacityCondition.TARGET_RESOLVED))
-    if broken := next((each for each in map(status.condition, WORKLOAD_CONDITIONS) if each.is_false), None):
-        yield _from(Code.WORKLOAD_ACCESS, broken)
-    if (vacated := status.condition(ConditionType.HOST_VACATED)).status == "Unknown":
-        yield _from(Code.NOT_CONFIRMED, vacated)
-    if late.is_false:
-        yield _from(Code.AT_RISK, late)
-    if (missed := status.condition(ConditionType.START_MISSED)).is_true:
-        yield _from(Code.START_MISSED, missed)
-    if dropped:
-        yield _from(Code.UNKNOWN_FIELDS, launch)
-    yield from _waits(status)
-
-
-def _waits(status: Status) -> Iterator[Problem]:
-    """Yield the note that it is held, or else that it is pending."""
-    ready = status.condition(ConditionType.READY)
-    if (paused := status.condition(ConditionType.PAUSED)).is_true:
-        yield _from(Code.HELD, paused)
-    elif ready.reason == Reason.STOPPED:
-        yield _from(Code.HELD, ready)
-    elif status.phase == Phase.PENDING and not ready.is_true and ready.reason != Reason.WAITING_FOR_TURN:
-        yield Problem(Code.PENDING, ready.reason, status.message, ready.since)
-
-
-def _lacks_target(status: Status) -> bool:
-    found = status.condition(CapacityCondition.TARGET_RESOLVED)
-    return found.is_false and found.reason != CapacityReason.TARGET_UNREACHABLE
-
-
-def _problems_of_set(status: Status, counts: HostCounts) -> Iterator[Problem]:
-    ready = status.condition(ConditionType.READY)
-    in_trouble = ready.reason == Reason.HOSTS_IN_TROUBLE
-    notes = [note for note in status.trouble if note.reason not in (*REMARKS, *_NOT_CONFIRMED)]
-    unresolved = [note for note in notes if note.reason in (*_SCHEDULE_FAILS, *_SCHEDULE_MISSING)]
-    if in_trouble and counts.late:
-        yield _from(Code.LATE, ready)
-    yield from _failure(status)
-    if unresolved:
-        yield Problem(Code.NO_VERDICT, unresolved[0].reason, unresolved[0].message, ready.since)
-    if in_trouble:
-        yield _from(Code.HOSTS_IN_TROUBLE, ready)
-    if isinstance(in_doubt := status.raw.get("notConfirmed"), int) and in_doubt:
-        message = f"nothing has confirmed the hand-back of {in_doubt} of its servers"
-        yield Problem(Code.NOT_CONFIRMED, Reason.HANDBACK_NOT_CONFIRMED, message)
-    if notes and not unresolved and not in_trouble:
-        yield Problem(Code.HOST_WARNINGS, notes[0].reason, f"{notes[0].name}: {notes[0].message}")
-    if ready.reason == Reason.HOSTS_PAUSED:
-        yield _from(Code.HELD, ready)
-
-
-def _failure(status: Status) -> Iterator[Problem]:
-    stalled = status.condition(ConditionType.STALLED)
-    if stalled.is_true:
-        # The condition may go on with commands after the cause. Views show those apart, where there is room.
-        cause_alone = status.message if stalled.message.startswith(f"{status.message}; ") else stalled.message
-        yield _from(Code.FAILED, stalled)._replace(message=cause_alone)
-    elif status.phase == Phase.ERROR:
-        # Reconciling is read, because the reason of Ready names the schedule's problem while it has one.
-        cause = status.condition(ConditionType.RECONCILING) or status.condition(ConditionType.READY)
-        yield Problem(Code.FAILED, cause.reason, status.message, cause.since)
-
-
-def _from(code: Code, condition: StatedCondition) -> Problem:
-    return Problem(code, condition.reason or condition.type, condition.message, condition.since)
-
-
 def _state(status: Status, *, wanted: bool, held: bool) -> State:
     phase, late = status.phase, status.condition(ConditionType.LATE)
     leaving = phase in (Phase.SHUTTING_DOWN, Phase.EMERGENCY_REMOVE)
@@ -518,14 +366,14 @@ def _state_of_set(status: Status, counts: HostCounts) -> State:
 
 def _grade(status: Status, codes: set[Code], *, settled: bool) -> Grade:
     reason = status.reason
-    if _lacks_target(status):
+    if lacks_target(status):
         # Like a missing schedule, the target may come with the same sync.
         codes = codes - {Code.NOT_LAUNCHABLE}
     ranked = (
         (Code.FAILED in codes, Grade.STALLED),
         (not codes.isdisjoint(_IN_TROUBLE), Grade.IN_TROUBLE),
         (Code.HELD in codes, Grade.PAUSED),
-        (reason in _SCHEDULE_FAILS, Grade.NO_VERDICT),
+        (reason in SCHEDULE_FAILS, Grade.NO_VERDICT),
         (settled, Grade.AS_WANTED),
         (reason == Reason.GRACE_PERIOD_ACTIVE, Grade.IN_GRACE),
     )

@@ -7,7 +7,8 @@ from __future__ import annotations
 
 from typing import Final, NamedTuple
 
-from .health import Code, Health, Problem
+from .health import Health
+from .problems import Code, Problem
 
 
 class OwnerWords(NamedTuple):

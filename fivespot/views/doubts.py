@@ -7,8 +7,9 @@ from contextlib import suppress
 from typing import NamedTuple
 
 from fivespot.api import Reason
-from fivespot.lending.health import Code, Health, Problem
+from fivespot.lending.health import Health
 from fivespot.lending.host import describe_doubt
+from fivespot.lending.problems import Code, Problem
 from fivespot.lending.server_view import Name, Servers, name_of
 from fivespot.runtime import ApiError, Key, Object
 from fivespot.views.reader import ClusterReader

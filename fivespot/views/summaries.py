@@ -15,17 +15,11 @@ from typing import Any, Final
 from fivespot.api import ConditionType, Reason, names
 from fivespot.contract import Resolved, read_provider
 from fivespot.contract.reclaim import Reclaim, deciding, with_emergency
-from fivespot.lending.health import (
-    PATIENCE,
-    Announced,
-    Code,
-    Health,
-    health_of,
-    with_missed_booking,
-)
+from fivespot.lending.health import PATIENCE, Announced, Health, health_of, with_missed_booking
 from fivespot.lending.kinds import MACHINES, Children, LendableKind, ScheduleId
 from fivespot.lending.owners import Owners, owners_of
 from fivespot.lending.pause import Pause, read_pause
+from fivespot.lending.problems import Code
 from fivespot.lending.servers import server_of
 from fivespot.lending.status import Status, mapping_at, read_instant, text_at, value_at
 from fivespot.runtime import Key, Object

@@ -8,9 +8,10 @@ from typing import Final
 
 from fivespot.api.names import ProviderReason
 from fivespot.contract import clean
-from fivespot.lending.health import Code, Health, Problem
+from fivespot.lending.health import Health
 from fivespot.lending.host_status import UnconfirmedHandback
 from fivespot.lending.owners import Owners
+from fivespot.lending.problems import Code, Problem
 from fivespot.lending.servers import Server, read_server
 from fivespot.runtime.objects import rfc3339
 

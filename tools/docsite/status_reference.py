@@ -26,6 +26,7 @@ from fivespot.runtime.status_writer import ANOTHER_WRITER
 from .markup import table
 
 _PACKAGE = Path(fivespot.__file__).parent
+_READERS = (_PACKAGE / "lending/health.py", _PACKAGE / "lending/problems.py")
 _ANY_SCHEDULE = "Common to schedules"
 _CAMEL_CASE = re.compile("(?:[A-Z]+[a-z]+)+")
 _NOT_REASONS = frozenset(
@@ -73,7 +74,7 @@ def written_names() -> dict[str, dict[str, str]]:
     for owner, patterns in sources.items():
         # The verdict on a status names conditions of every kind, and writes none.
         paths = (path for pattern in patterns for path in _PACKAGE.glob(pattern))
-        for path in (path for path in paths if path != _PACKAGE / "lending/health.py"):
+        for path in (path for path in paths if path not in _READERS):
             for name, event in _scan(ast.parse(path.read_text())):
                 if _CAMEL_CASE.fullmatch(name) and name not in _NOT_REASONS:
                     written[owner][name] = event or written[owner].get(name, "")

@@ -15,8 +15,8 @@ from rich.live import Live
 from rich.text import Text
 
 from fivespot.cli.zones import in_one_zone
-from fivespot.lending.health import Code
 from fivespot.lending.kinds import Children, LendableKind
+from fivespot.lending.problems import Code
 from fivespot.runtime import Key
 from fivespot.views.summaries import LendingSummary, ScheduleSummary, with_late_members
 from fivespot.views.wording import count, natural, whose

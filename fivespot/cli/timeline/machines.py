@@ -20,8 +20,9 @@ from fivespot.forecast.lending import Lending, Window, foresee, ruling_of
 from fivespot.forecast.schedules import Schedule
 from fivespot.forecast.situation import Situation, situation_of
 from fivespot.lending.controls import HOLD, Want
-from fivespot.lending.health import Code, health_of, with_missed_booking
+from fivespot.lending.health import health_of, with_missed_booking
 from fivespot.lending.owner_words import RETURN_CODES
+from fivespot.lending.problems import Code
 from fivespot.lending.server_view import Servers, read_name
 from fivespot.lending.status import Status, mapping_at, text_at, value_at
 from fivespot.runtime import ConfigError, Head

@@ -13,9 +13,10 @@ from typing import Final, NamedTuple
 
 from fivespot.api import Reason
 from fivespot.contract.late import NOT_READY_IN_TIME, TEARDOWN_OVERDUE
-from fivespot.lending.health import OUTRANK_SCHEDULE, Code, Health, Problem
+from fivespot.lending.health import OUTRANK_SCHEDULE, Health
 from fivespot.lending.host import describe_doubt, left_in_doubt
 from fivespot.lending.host_status import UnconfirmedHandback
+from fivespot.lending.problems import Code, Problem
 from fivespot.runtime.objects import Key, rfc3339
 
 from .ledger import News

@@ -4,7 +4,8 @@ from __future__ import annotations
 
 from fivespot.api import ConditionType, Reason
 from fivespot.lending.controls import Want
-from fivespot.lending.health import Code, Health, State
+from fivespot.lending.health import Health, State
+from fivespot.lending.problems import Code
 from fivespot.lending.server_view import Servers
 
 from .concerns import teardown_topic

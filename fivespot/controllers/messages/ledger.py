@@ -13,7 +13,7 @@ from typing import Any, Final
 
 import msgspec
 
-from fivespot.lending.health import Code
+from fivespot.lending.problems import Code
 from fivespot.lending.servers import Server
 from fivespot.lending.status import value_at
 from fivespot.runtime.objects import Key

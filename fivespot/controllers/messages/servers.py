@@ -15,9 +15,10 @@ from fivespot.contract import clean
 from fivespot.contract.history import Period, read_history
 from fivespot.contract.reclaim import Reclaim, read_reclaims
 from fivespot.lending.bookings import MAX_RECLAIMS
-from fivespot.lending.health import Code, Health, health_of, with_missed_booking
+from fivespot.lending.health import Health, health_of, with_missed_booking
 from fivespot.lending.host_status import LentServer, confirmed_uids
 from fivespot.lending.owners import owners_of
+from fivespot.lending.problems import Code
 from fivespot.lending.server_view import Name, Servers, read_name
 from fivespot.lending.servers import Server, ServerFields, read_server
 from fivespot.lending.status import Status, mapping_at, text_at

@@ -10,8 +10,8 @@ from datetime import datetime, timedelta
 from typing import Final, Literal, NamedTuple
 
 from fivespot.contract.quoting import INSTANT, QUOTATION
-from fivespot.lending.health import Code
 from fivespot.lending.owner_words import owner_words
+from fivespot.lending.problems import Code
 from fivespot.lending.status import read_instant
 from fivespot.schedule import Zone
 from fivespot.schedule.intervals import seconds_of

@@ -16,7 +16,8 @@ from fivespot.contract.reclaim import Reclaim
 from fivespot.lending.control_inputs import STOPS, OwnControls, Switches, read_own_controls, read_switches, ruling_at
 from fivespot.lending.controls import Want
 from fivespot.lending.former_names import standing_reclaims
-from fivespot.lending.health import Code, Health, health_of
+from fivespot.lending.health import Health, health_of
+from fivespot.lending.problems import Code
 from fivespot.lending.servers import Server, server_of
 from fivespot.lending.status import Status, value_at
 from fivespot.runtime.objects import UNDECODABLE, Head, Object

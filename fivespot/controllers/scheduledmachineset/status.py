@@ -7,7 +7,8 @@ from typing import Any, Final, NamedTuple
 
 from fivespot.api import ConditionType, Phase, Reason, names
 from fivespot.contract import PROVIDER_NOT_READY
-from fivespot.lending.health import Code, Grade
+from fivespot.lending.health import Grade
+from fivespot.lending.problems import Code
 from fivespot.runtime.objects import Condition, set_conditions
 
 from .decide import Action, Obstacle, Plan, Snapshot, Step

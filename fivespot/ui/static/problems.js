@@ -7,7 +7,7 @@ const PATIENCE = MINUTE;
 
 /** The kinds, the most urgent first. */
 export const PROBLEMS = ["late", "error", "stale", "unresolved", "unlaunchable", "warning", "held"];
-/** By the codes of lending/health.py. Any other code counts as its severity says. */
+/** By the codes of lending/problems.py. Any other code counts as its severity says. */
 const KINDS = new Map([
   ["Late", { kind: "late" }],
   ["OutOfDate", { kind: "stale" }],

@@ -10,8 +10,9 @@ from typing import Final, Protocol
 from fivespot.api import ConditionType
 from fivespot.contract.late import HELD_PAST_CLOSE
 from fivespot.contract.quoting import INSTANT
-from fivespot.lending.health import NOT_UP, PATIENCE, Code, Problem, Severity, Silent, State
+from fivespot.lending.health import NOT_UP, PATIENCE, Silent, State
 from fivespot.lending.kinds import MACHINES, Children, LendableKind, ScheduleId
+from fivespot.lending.problems import Code, Problem, Severity
 from fivespot.lending.status import items_at, read_instant, text_at
 from fivespot.providers.registry import SHIPPED
 from fivespot.runtime import Object, Resource

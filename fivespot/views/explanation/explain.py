@@ -14,8 +14,9 @@ from fivespot.contract.reclaim import Reclaim
 from fivespot.controllers.scheduledmachine import Snapshot, describe_step
 from fivespot.lending.cluster_api import Known
 from fivespot.lending.controls import CAUSES, Want
-from fivespot.lending.health import WORKLOAD_CONDITIONS, Announced, Code, Health, State, health_of
+from fivespot.lending.health import Announced, Health, State, health_of
 from fivespot.lending.owners import owners_of
+from fivespot.lending.problems import WORKLOAD_CONDITIONS, Code
 from fivespot.lending.servers import server_of
 from fivespot.lending.status import Status, mapping_at, read_instant
 from fivespot.views.explanation.coming import Next, coming

@@ -8,9 +8,10 @@ from datetime import datetime
 from typing import Any
 
 from fivespot.api import Reason, names
-from fivespot.lending.health import Code, Silent
+from fivespot.lending.health import Silent
 from fivespot.lending.kinds import Children
 from fivespot.lending.owner_words import return_problem
+from fivespot.lending.problems import Code
 from fivespot.lending.status import HostNote
 from fivespot.runtime import ApiError, ConfigError
 from fivespot.runtime.objects import rfc3339

@@ -18,9 +18,10 @@ from fivespot.lending.bookings import MAX_RECLAIMS, first_booking, list_reclaims
 from fivespot.lending.control_inputs import OwnControls, Switches
 from fivespot.lending.controls import Want
 from fivespot.lending.deadline import DeadlineTerms
-from fivespot.lending.health import OUTRANK_SCHEDULE, Code, Health, Problem, State, health_of
+from fivespot.lending.health import OUTRANK_SCHEDULE, Health, State, health_of
 from fivespot.lending.kinds import MACHINES, Children, LendableKind
 from fivespot.lending.owners import owners_of
+from fivespot.lending.problems import Code, Problem
 from fivespot.lending.server_view import Name, name_from
 from fivespot.lending.servers import Server
 from fivespot.lending.status import Status, read_instant

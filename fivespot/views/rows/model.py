@@ -30,7 +30,7 @@ class Removed(_Row, frozen=True, tag="removed"):
 
 
 class RowProblem(msgspec.Struct, frozen=True, gc=False):
-    """A :class:`~fivespot.lending.health.Problem`."""
+    """A :class:`~fivespot.lending.problems.Problem`."""
 
     code: str
     severity: str

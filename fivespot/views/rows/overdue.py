@@ -10,7 +10,8 @@ import msgspec
 from fivespot.contract.history import read_history
 from fivespot.contract.history_detail import read_detail
 from fivespot.lending.deadline import Deadline
-from fivespot.lending.health import NOT_KEPT_FROM_OWNER, Announced, Awaited, Code, Health, unreported_lateness
+from fivespot.lending.health import NOT_KEPT_FROM_OWNER, Announced, Awaited, Health, unreported_lateness
+from fivespot.lending.problems import Code
 from fivespot.lending.status import Status
 
 from .model import MachineRow, Row, RowProblem, ScheduleRow

@@ -15,7 +15,8 @@ from datetime import UTC, datetime
 
 from e2e.real_hosts import SWITCH
 from fivespot.api import names
-from fivespot.lending.health import Code, health_of
+from fivespot.lending.health import health_of
+from fivespot.lending.problems import Code
 from fivespot.lending.status import Status
 from fivespot.runtime import Object
 from fivespot.views.rows import lending_row, row_at

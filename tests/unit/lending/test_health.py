@@ -6,8 +6,9 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from fivespot.lending.health import PATIENCE, Announced, Code, Grade, Silent, State, health_of
+from fivespot.lending.health import PATIENCE, Announced, Grade, Silent, State, health_of
 from fivespot.lending.owner_words import return_problem
+from fivespot.lending.problems import Code
 from fivespot.lending.status import Status
 
 MACHINE = {"machineRef": {"name": "web"}}

@@ -8,8 +8,9 @@ import pytest
 from fivespot.api import scheduledcapacity, scheduledmachineset
 from fivespot.cli.board.view import _MARKS, _mark
 from fivespot.controllers.scheduledmachineset.member import read_member
-from fivespot.lending.health import Code, State
+from fivespot.lending.health import State
 from fivespot.lending.kinds import CAPACITIES, LENDABLE, MACHINES, SETS
+from fivespot.lending.problems import Code
 from fivespot.runtime import Key
 from fivespot.testing.faults import Fail, Rule
 from fivespot.views.rows import lending_row

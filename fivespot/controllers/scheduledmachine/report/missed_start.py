@@ -12,7 +12,8 @@ from typing import Final
 from fivespot.api import ConditionType, Reason
 from fivespot.contract.history import read_history
 from fivespot.lending.controls import Want
-from fivespot.lending.health import Code, Health, health_of
+from fivespot.lending.health import Health, health_of
+from fivespot.lending.problems import Code
 from fivespot.lending.status import Status
 from fivespot.runtime import Condition
 from fivespot.runtime.objects import rfc3339

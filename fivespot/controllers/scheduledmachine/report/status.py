@@ -14,9 +14,9 @@ from fivespot.contract import (
 from fivespot.contract.verdict_status import resolved_condition, shown_verdict
 from fivespot.lending.cluster_api import Known, MachineView
 from fivespot.lending.controls import CAUSES, Want
-from fivespot.lending.health import WORKLOAD_CONDITIONS
 from fivespot.lending.host import NO_EVIDENCE, Host
 from fivespot.lending.pause import Pause
+from fivespot.lending.problems import WORKLOAD_CONDITIONS
 from fivespot.lending.servers import read_server
 from fivespot.runtime import Condition, set_conditions
 from fivespot.runtime.objects import ConditionStatus, replace, rfc3339

@@ -8,8 +8,8 @@ from dataclasses import dataclass, replace
 import pytest
 
 from fivespot.controllers.messages.ledger import read_report
-from fivespot.lending.health import Code
 from fivespot.lending.owner_words import owner_words
+from fivespot.lending.problems import Code
 from fivespot.runtime import ElectionSettings, ManagerSettings
 from fivespot.testing.faults import Fail, Rule
 from harness import SYSTEM_NAMESPACE
