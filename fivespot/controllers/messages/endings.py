@@ -6,14 +6,13 @@ from fivespot.api import ConditionType, Reason
 from fivespot.lending.controls import Want
 from fivespot.lending.health import Health, State
 from fivespot.lending.problems import Code
-from fivespot.lending.server_view import Servers
 
 from .concerns import teardown_topic
 from .ledger import Case, News
-from .servers import WatchedServer
+from .servers import Fleet, WatchedServer
 
 
-def ending_of(case: Case, server: WatchedServer, health: Health, index: Servers) -> News | None:
+def ending_of(case: Case, server: WatchedServer, health: Health, fleet: Fleet) -> News | None:
     """Return the ending; None while it is not known."""
     # Under a dead controller a missed booking expires, and the problem with it, although nothing has happened.
     if server.status_checksum == case.status_checksum or not health.current:
@@ -29,7 +28,7 @@ def ending_of(case: Case, server: WatchedServer, health: Health, index: Servers)
             return News.CAN_START if _can_start(server, health) else None
         case News.NOT_JOINING:
             return News.JOINED if server.last_ready > (case.due or case.since) else None
-    return _end_of_handback(case, server, health, index)
+    return _end_of_handback(case, server, health, fleet)
 
 
 def _can_start(server: WatchedServer, health: Health) -> bool:
@@ -40,9 +39,12 @@ def _can_start(server: WatchedServer, health: Health) -> bool:
     return health.obstacle is None and health.problem(Code.NO_VERDICT) is None and not (unchecked or unproven)
 
 
-def _end_of_handback(case: Case, server: WatchedServer, health: Health, index: Servers) -> News | None:
+def _end_of_handback(case: Case, server: WatchedServer, health: Health, fleet: Fleet) -> News | None:
     in_doubt = any(handback.machine_uid == case.topic for handback in server.name.unconfirmed)
     former_server = bool(server.address) and case.address != server.address
+    if former_server and (case.namespace, case.address) in fleet.doubted_addresses:
+        # The message would name the former server, and the health is that of the present one.
+        return None
     if case.problem is News.NOT_CONFIRMED and former_server and case.topic and case.topic in server.confirmed:
         return News.BACK
     if health.late_back or health.problem(Code.AT_RISK):
@@ -58,6 +60,6 @@ def _end_of_handback(case: Case, server: WatchedServer, health: Health, index: S
         # An object that was created anew under the same name knows nothing of the hand-back that went wrong.
         return News.DELETED
     doubt_was_erased = case.problem is News.NOT_CONFIRMED and case.history_since not in ("", server.history_since)
-    if in_doubt or doubt_was_erased or any(index.of(server.name).doubts()):
+    if in_doubt or doubt_was_erased or any(fleet.index.of(server.name).doubts()):
         return None
     return News.BACK

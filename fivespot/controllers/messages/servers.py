@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import zlib
-from collections.abc import Mapping
+from collections.abc import Collection, Mapping
 from dataclasses import dataclass, field
 from datetime import UTC, datetime
 from typing import Any, Final
@@ -103,12 +103,14 @@ class Fleet:
 
     :param readable: for each namespace that is watched, whether its watch works. The key None stands for all.
     :param index: the names that have reclaims or unconfirmed hand-backs.
+    :param doubted_addresses: the namespace and address of each server with an unconfirmed hand-back.
     :param just_deleted: the last versions, by uid, of the objects that were deleted since the previous instant.
     """
 
     servers: Mapping[Key, WatchedServer]
     readable: Mapping[str | None, bool]
     index: Servers
+    doubted_addresses: Collection[tuple[str, str]]
     just_deleted: Mapping[str, WatchedServer] = field(default_factory=dict)
 
     def watches(self, namespace: str) -> bool:

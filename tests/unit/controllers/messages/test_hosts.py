@@ -94,7 +94,8 @@ async def test_a_renamed_server_is_back_only_once_it_is_confirmed_under_its_new_
 
 
 @pytest.mark.contract("G2.1")
-async def test_a_server_is_not_back_under_one_name_while_it_is_in_doubt_under_another(tmp_path):
+@pytest.mark.parametrize("later_address", [ADDRESS, "spare.example"])
+async def test_a_server_is_not_back_under_one_name_while_it_is_in_doubt_under_another(tmp_path, later_address):
     async with lent_with_messages(tmp_path, guard=False) as (night, post):
         night.host.fail("cut off")
         night.rig.edit(owners=None)
@@ -105,6 +106,8 @@ async def test_a_server_is_not_back_under_one_name_while_it_is_in_doubt_under_an
         await night.until(24)
         night.rig.pause_cluster(on=False)
         night.rig.named("desk").edit(enabled=False, gracefulShutdownTimeout="0s")
+        await night.until(27)
+        night.rig.named("desk").edit(infrastructureSpec={"spec": {"address": later_address}})
         await night.until(30)
         assert post.titles(OWNER) == ["Your server desk is at risk of being late"]
         confirm(night.rig)
