@@ -395,7 +395,9 @@ class LifeDay:
         if name in self.notes.present() and not unadopted:
             self._note("delete", name)
             self.notes.deleted_by_hand.add(self.notes.present()[name].uid)
-            await self._delete(SCHEDULED_MACHINES, name)
+            # Another step can delete it in the same instant.
+            with suppress(NotFoundError):
+                await self._delete(SCHEDULED_MACHINES, name)
 
     # Schedules
 

@@ -194,7 +194,7 @@ class _Rules:
         """Whenever jobs outlast a deadline, the operators and the owner get a message with the server's address."""
         messages = self.member.notes.messages
         # A message about an earlier lending says nothing of this one.
-        recent = [each for each in messages if each.at > self.stay.joined]
+        recent = [each for each in messages if each.at > self.lending.created]
         inboxes = {
             OPERATORS: [each for each in recent if each.recipient == OPERATORS],
             # Each name has its own mailbox, so that few mails are capped. The owner reads them all.

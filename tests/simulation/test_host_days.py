@@ -34,6 +34,8 @@ DAYS_WITH_EDITS = {
     127: "the address of an unguarded server is edited before it is late",
     152: "a guarded Machine whose deadline is longer than its reserve is restored by day",
     256: "a host is lent and taken back while its schedule is missing",
+    6800106: "a late name gets another address while its former server is not confirmed",
+    6800124: "a server joins only after it was told as late",
 }
 
 
