@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Iterable, Sequence
+from datetime import timedelta
 from typing import Final
 
 from fivespot.api.names import ProviderReason
@@ -83,6 +84,18 @@ def whose(owners: Owners, address: str = "") -> str:
 def count(number: int, noun: str) -> str:
     """Write a number with its noun: ``1 machine``, ``2 machines``."""
     return f"{number} {noun}{'' if number == 1 else 's'}"
+
+
+def length(span: timedelta) -> str:
+    """Write a duration: ``24 h``, ``10 h 30 min``, ``45 min``, ``1 h 0 min 10 s``."""
+    seconds = round(span.total_seconds())
+    hours, minutes, rest = seconds // 3600, seconds // 60 % 60, seconds % 60
+    parts = [f"{hours} h"] if hours else []
+    if minutes or (hours and rest):
+        parts.append(f"{minutes} min")
+    if rest:
+        parts.append(f"{rest} s")
+    return " ".join(parts) or "0 h"
 
 
 def natural(names: Iterable[str]) -> list[tuple[list[str | int], str]]:

@@ -130,7 +130,7 @@ def test_a_machine_from_down_over_up_to_the_end_of_its_grace(rig: Rig, why: Why)
     assert found.headline == f"{rig.namespace}/web is as wanted: up, and its node node-1 is ready"
     assert (found.up, found.due, found.remedies) == (True, (), ())
     assert [entry.what for entry in found.next] == [
-        "WhyPlayed/hours ends: the machine is kept for 3600 s (gracefulShutdownTimeout), then drained and deleted"
+        "WhyPlayed/hours ends: the machine is kept for 1 h (gracefulShutdownTimeout), then drained and deleted"
     ]
 
     rig.active(False)

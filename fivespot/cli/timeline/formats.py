@@ -3,27 +3,13 @@
 from __future__ import annotations
 
 from datetime import datetime, timedelta
-from typing import TYPE_CHECKING, Final
+from typing import TYPE_CHECKING
 
 from fivespot.cli.zones import at_reading, local
 from fivespot.schedule import Zone
 
 if TYPE_CHECKING:  # the report uses these formats without the forecast
     from fivespot.cli.timeline.days import ClockChange, DaySpan
-
-_SECOND: Final = timedelta(seconds=1)
-
-
-def length(span: timedelta) -> str:
-    """``24 h``, ``10 h 30 min``, ``45 min``, ``1 h 0 min 10 s``."""
-    seconds = round(span / _SECOND)
-    hours, minutes, rest = seconds // 3600, seconds // 60 % 60, seconds % 60
-    parts = [f"{hours} h"] if hours else []
-    if minutes or (hours and rest):
-        parts.append(f"{minutes} min")
-    if rest:
-        parts.append(f"{rest} s")
-    return " ".join(parts) or "0 h"
 
 
 def clock(reading: float) -> str:

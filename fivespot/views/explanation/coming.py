@@ -20,6 +20,7 @@ from fivespot.forecast.lending import (
 from fivespot.lending.controls import Want
 from fivespot.lending.deadline import DeadlineCause, DeadlineState
 from fivespot.views.explanation.judge import Evaluated
+from fivespot.views.wording import length
 
 
 @dataclass(frozen=True, slots=True)
@@ -89,7 +90,7 @@ def _by_the_schedule(evaluated: Evaluated, forecast: MachineForecast) -> Iterato
         yield Next(at, f"{name} {ends}")
     elif resolution.active:
         grace, source = grace_period(snapshot)
-        kept = f"kept for {int(grace.total_seconds())} s ({source}), then " if grace else ""
+        kept = f"kept for {length(grace)} ({source}), then " if grace else ""
         yield Next(at, f"{name} {ends}: the machine is {kept}drained and deleted")
     elif evaluated.plan.next_cleanup is not None and _still_running(forecast, at):
         yield Next(at, f"{name} {begins} again before the grace period ends: the machine then stays as it is")
@@ -105,7 +106,7 @@ def _still_running(forecast: MachineForecast, at: datetime) -> bool:
 def _unless_too_short(snapshot: Snapshot, opens: datetime) -> str:
     """A status announces one change, so the length of the coming window is not known."""
     needed = opens - snapshot.terms.unwanted_for_close(opens)
-    return f", if the window is longer than the {int(needed.total_seconds())} s of its hand-back" if needed else ""
+    return f", if the window is longer than the {length(needed)} that its hand-back takes" if needed else ""
 
 
 def _by_the_deadline(evaluated: Evaluated, forecast: MachineForecast) -> Iterator[Next]:
