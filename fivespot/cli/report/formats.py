@@ -120,7 +120,9 @@ def _notes(report: Report) -> Iterator[str]:
     total = report.total
     if len(report.rows) > 1 and any(total.trouble):
         worst = max(report.rows, key=lambda row: row.trouble)
-        yield f"The worst is {'/'.join(filter(None, (worst.namespace, worst.name)))}: {faults(worst)}."
+        shares_namespace = all(row.namespace == worst.namespace for row in report.rows)
+        name = worst.name if shares_namespace else "/".join(filter(None, (worst.namespace, worst.name)))
+        yield f"The worst is {name}: {faults(worst)}."
     if total.lead_time or total.reserve:
         yield "LEAD TIME and RESERVE are the leadTime and handback.reserve that were enough for all but a worst night."
     if total.totals.silent_handbacks:
