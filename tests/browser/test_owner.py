@@ -56,7 +56,7 @@ def test_an_owner_keeps_a_day_takes_a_server_back_and_undoes_it_on_a_phone(site,
     expect(server(page, "desk-3")).to_contain_text("By ben: <b>retired")
     expect(two.get_by_role("button", name="Undo")).to_have_count(0)
 
-    press(one, "Keep it on")
+    press(one, "Book a day")
     expect(dialog.get_by_role("button", name="Keep it")).to_be_disabled()
     dialog.get_by_label("Thursday 26 November").check()
     expect(dialog).to_contain_text("Yours from the start of Thursday until 07:00 on Friday.")
@@ -188,7 +188,7 @@ def test_the_night_after_a_day_is_kept_wherever_it_lies(site, visit, hours_in_be
     site.call(edit, site.client, HOURS, "default/nights", {"spec": {"windows": windows}})
     site.start_ui(act_as=lambda *_: nullcontext(site.client))
     page = visit(site.address("view=mine"), timezone_id=viewers_zone)
-    press(server(page, "desk-1"), "Keep it on")
+    press(server(page, "desk-1"), "Book a day")
     page.get_by_label("Thursday 26 November").check()
     page.get_by_role("dialog").get_by_role("button", name="Keep it").click()
     expect(server(page, "desk-1")).to_contain_text("Kept")
@@ -205,7 +205,7 @@ def test_an_owner_books_under_anothers_reclaim_and_gives_their_own_an_end_withou
     page = visit(site.address("view=mine"), timezone_id="Europe/Berlin", **PHONE)
     dialog = page.get_by_role("dialog")
 
-    press(server(page, "desk-2"), "Keep it on")
+    press(server(page, "desk-2"), "Book a day")
     dialog.get_by_label("Monday 30 November").check()
     dialog.get_by_role("button", name="Keep it").click()
     # A booking that has not begun is undone without a question.

@@ -102,7 +102,7 @@ def test_an_owner_books_thursday_and_takes_a_server_back_in_their_own_name(lab, 
     expect(server(page, "his")).to_have_count(0)
     expect(server(page, "ours")).to_contain_text("Lent until about")
 
-    press(hers, "Keep it on")
+    press(hers, "Book a day")
     dialog.get_by_label("Thursday").nth(1).check()
     dialog.get_by_label("following night").uncheck()
     dialog.get_by_role("button", name="Keep it").click()

@@ -152,20 +152,22 @@ def test_problems_are_told_whole_and_in_the_zone_of_the_viewer(visit: Visit) -> 
 def test_deadlines_short_windows_and_reclaims_are_drawn_ahead(visit: Visit) -> None:
     hours = weekdays("UTC", "15:00", "18:00")
     hours["windows"].append({"days": ["wed"], "start": "20:00", "end": "20:20"})
-    lent, taken = (
-        machine(f"default/{name}", HOURS, "hours", handback={"deadline": "0s"}) for name in ("lent", "taken")
+    lent, taken, kept = (
+        machine(f"default/{name}", HOURS, "hours", handback={"deadline": "0s"}) for name in ("lent", "taken", "kept")
     )
     reclaim = Reclaim("ops", november(25, 17), "new disk")
     taken["metadata"]["annotations"] = {ANNOTATION_RECLAIM: reclaim.encode()}
+    kept["metadata"]["annotations"] = {ANNOTATION_RECLAIM: Reclaim("ops", november(25, 19), "past the close").encode()}
     with open_site(NOW) as site:
         site.call(site.system.add_cluster, "default")
         site.call(site.client.create, HOURS, body(HOURS, "default/hours", hours))
-        for each in (lent, taken):
+        for each in (lent, taken, kept):
             site.call(site.client.create, SCHEDULED_MACHINES, each)
         site.skip_to(november(25, 15, 40))
         page = visit(site.address())
         expect(row(page, "lent")).to_contain_text("Up until 17:38")
         expect(row(page, "taken")).to_contain_text("Reclaimed until 17:00")
+        expect(row(page, "kept")).to_contain_text("Reclaimed until 19:00")
         expect_at(page, "lent", november(25, 17, 50), "until the deadline (planned)\nWed 25 Nov 17:38 – 18:00")
         expect_at(page, "lent", november(25, 20, 10), "too short")
         expect_at(page, "taken", november(25, 16, 30), "Reclaimed")
@@ -375,7 +377,7 @@ def test_the_demo_prints_the_address_of_its_page(visit: Visit) -> None:
             page = visit(next(line.split()[-1] for line in demo.stdout or () if "in a browser" in line))
             expect(row(page, "web-1")).to_contain_text("Up until")
             page.get_by_role("link", name="My servers").click()
-            press(server(page, "pricing-1"), "Keep it on")
+            press(server(page, "pricing-1"), "Book a day")
             page.get_by_role("dialog").get_by_label("Thursday").first.check()
             page.get_by_role("dialog").get_by_role("button", name="Keep it").click()
             expect(server(page, "pricing-1").get_by_role("button", name="Undo")).to_be_visible()

@@ -105,7 +105,7 @@ def test_the_example_applies(plane):
 
 def test_an_owner_in_forty_groups_books_a_day_and_signs_in_again_when_the_session_has_ended(page, plane, namespace):
     sign_in(page, OWNER)
-    press(server(page, "bench"), "Keep it on")
+    press(server(page, "bench"), "Book a day")
     page.get_by_label("Friday").last.check()
     page.get_by_role("dialog").get_by_role("button", name="Keep it").click()
     expect(server(page, "bench")).to_contain_text("Kept")

@@ -84,11 +84,12 @@ function attention(groups, machines, chosen, { zone, now }) {
   const listed = [...worst.flatMap((found) => found.slice(0, 1)), ...worst.flatMap((found) => found.slice(1, LISTED))];
   // That a machine is late does not say why.
   const causes = ({ problem, troubles }) => (problem.kind === "late" ? troubles.slice(0, 2) : [problem]);
-  const ownedBy = ({ owners, address }) => {
-    const names = [...(owners?.users ?? []), ...(owners?.groups ?? [])];
-    return [names.length && `owned by ${names.join(", ")}`, address && `server ${address}`].filter(Boolean);
+  const describe = (row) => {
+    const owners = [...(row.owners?.users ?? []), ...(row.owners?.groups ?? [])];
+    const cause = causes(row).map((each) => each.text).join("; ");
+    const lacksAddress = row.address && !cause.includes(`server ${row.address}:`);
+    return [owners.length && `owned by ${owners.join(", ")}`, lacksAddress && `server ${row.address}`, cause].filter(Boolean).join("; ");
   };
-  const describe = (row) => [...ownedBy(row), ...causes(row).map((each) => each.text)].join("; ");
   const entry = (row, text = describe(row), state = status(row)) =>
     h(
       "a.entry",

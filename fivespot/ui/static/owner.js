@@ -67,7 +67,7 @@ function card({ server, state: { tone, title, note } }, viewer, view) {
     note && h("p", note),
     kept.length > 0 && h("ul.kept", kept.map(reservation)),
     viewer.actions &&
-      h("div.buttons", takeable && button("take", "Take it back now"), button("keep", "Keep it on…")),
+      h("div.buttons", takeable && button("take", "Take it back now"), button("keep", "Book a day…")),
   );
 }
 

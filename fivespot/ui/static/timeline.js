@@ -2,7 +2,7 @@
 
 import { paintAxis, paintTrack, scaleOf } from "./canvas.js";
 import { $, badge, count, counted, dot, h, patch } from "./dom.js";
-import { LABELS, status } from "./model.js";
+import { LABELS, reclaimsAhead, status } from "./model.js";
 import { href, panelHref, route } from "./route.js";
 import { segments } from "./segments.js";
 import { folded, setSegments, tally } from "./sets.js";
@@ -110,6 +110,13 @@ function updateRow(element, index) {
 
 const trackOf = (row) => (row.type === "set" ? setSegments : segments)(row, scale.now, gaps);
 
+/** A reclaim can end long before the machine's next start. */
+function endOfState(row, { label }) {
+  const running = reclaimsAhead(row, scale.now).filter(({ start = scale.now }) => start <= scale.now);
+  if (label !== LABELS.reclaimed || !running.length) return row.change.at;
+  return Math.max(...running.map(({ until }) => until ?? row.change.at));
+}
+
 function labelOf(row) {
   if (row.type === "set") return [h("i.fold"), h("b.name.clip", { title: row.name }, row.name), badge(tally(row))];
   const state = status(row);
@@ -118,7 +125,7 @@ function labelOf(row) {
     return [h("span.name", h("b.clip", { title: row.name }, row.name), origin), badge(state)];
   }
   const steady = row.change && (row.state === "up" || row.state === "down" || row.state === "grace");
-  const until = steady && ` until ${scale.zone.brief(row.change.at, scale.now)}`;
+  const until = steady && ` until ${scale.zone.brief(endOfState(row, state), scale.now)}`;
   const name = h("span.name.clip", { title: row.name }, row.name, row.kind && h("small", " capacity"));
   return [dot(state.tone), name, row.problem ? badge(state) : h("small", state.label, until)];
 }
