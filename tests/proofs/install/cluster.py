@@ -126,7 +126,7 @@ def forbidden(plane: ControlPlane) -> list[str]:
 
 def source_of(release: str, scratch: Path) -> Path:
     """Return the tree of a commit."""
-    source = scratch / "source"
+    source = scratch / f"source-{release}"
     source.mkdir()
     # With other modes than in a checkout, the files would match no cached layer of the image.
     run("git", "-C", REPOSITORY, "-c", "tar.umask=user", "archive", f"--output={scratch / 'source.tar'}", release)

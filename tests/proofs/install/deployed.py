@@ -1,4 +1,4 @@
-"""The chart and the image on a real kubelet: an upgrade, the guard and a roll-back, while a second host is lent."""
+"""The chart and the image on a real kubelet: upgrades, the guard and roll-backs, while a second host is lent."""
 
 from __future__ import annotations
 
@@ -25,8 +25,9 @@ from testhosts.programs import unavailable
 from .cluster import Facts, Json, forbidden, source_of, steps
 from .lent_host import MACHINE, LentHost, until
 
-_RELEASE = "0.4.0"
-_COMMIT = "92c886a"
+_WITHOUT_GUARD = "0.4.0"
+_PREVIOUS = "0.5.0"
+_COMMITS = {_WITHOUT_GUARD: "92c886a", _PREVIOUS: "7655106b"}
 _REPOSITORY = "localhost/fivespot"
 _SERVER = f"https://{SERVICE_ADDRESS}:443"
 _ACCESS = "lending"
@@ -53,35 +54,43 @@ subprocess.run(["fivespot", "test-message"], stdout=2, check=True)
 def _prove(scratch: Path) -> Facts:
     if why := unavailable():
         raise ReleaseError(why)
-    source = source_of(_COMMIT, scratch)
     images = scratch / "images"
-    build(images / _RELEASE, architecture=native_architecture(), context=source, revision=_COMMIT)
+    charts = {}
+    for version, commit in _COMMITS.items():
+        source = source_of(commit, scratch)
+        build(images / version, architecture=native_architecture(), context=source, revision=commit)
+        charts[version] = source / "manifests" / "chart"
     build(images / __version__, architecture=native_architecture())
     with HostCluster(2, installed=False, shared=[images]) as cluster:
         for host in cluster.hosts:
-            for version in (_RELEASE, __version__):
+            for version in (*_COMMITS, __version__):
                 archive = f"tar -c -C {cluster.on_host(images)}/{version}/oci ."
                 host.run(f"{archive} | ctr -n k8s.io images import --snapshotter native --base-name {_REPOSITORY} -")
         try:
-            yield from _play(cluster, source / "manifests" / "chart")
+            yield from _play(cluster, charts)
         except Exception as error:
             error.add_note(cluster.plane.kubectl("get", "pods,nodes,machines,events", "--all-namespaces", "-o=wide"))
             error.add_note(f"The logs are in {cluster.plane.copy_logs(REPORTS / 'deployed')}.")
             raise
 
 
-def _play(cluster: HostCluster, old_chart: Path) -> Facts:
+def _play(cluster: HostCluster, old_charts: dict[str, Path]) -> Facts:
     lent = LentHost(cluster)
-    yield from _install(cluster, lent, old_chart)
-    yield from _upgrade(cluster, lent)
-    yield from _turn_messages_on(cluster)
+    yield from _install(cluster, lent, old_charts[_WITHOUT_GUARD])
+    yield f"Upgrade to {_PREVIOUS}", _change_release(cluster, lent, _PREVIOUS, old_charts[_PREVIOUS])
+    _turn_messages_on(cluster, old_charts[_PREVIOUS])
     yield from _turn_guard_on(lent)
+    yield from _change_release_in_guarded_night(cluster, lent, __version__)
+    yield from _send_test_message(cluster)
     yield from _reclaim_by_agent(cluster, lent)
+    yield from _change_release_in_guarded_night(cluster, lent, _PREVIOUS)
+    _change_release(cluster, lent, __version__)
     assert not _refused(cluster), _refused(cluster)
-    yield from _roll_back(cluster, lent)
+    yield from _roll_back_without_guard(cluster, lent)
+    yield f"Upgrade from {_WITHOUT_GUARD} to {__version__}", _change_release(cluster, lent, __version__)
     # Helm deletes the role of the messages together with their Deployment, whose Pods then cannot release the Lease.
     assert all(f":{_MESSAGES}:" in request for request in _refused(cluster)), _refused(cluster)
-    yield "Rights", f"no request of an installed component was forbidden; {_ready_pods(cluster, _RELEASE)}"
+    yield "Rights", "no request of an installed component was forbidden"
 
 
 def _refused(cluster: HostCluster) -> list[str]:
@@ -105,26 +114,49 @@ def _install(cluster: HostCluster, lent: LentHost, chart: Path) -> Facts:
     until(lambda: datetime.now(UTC) > admitted, what="the policy on access counts")
     lent.create_set(_ACCESS)
     lent.lend()
-    yield f"{_RELEASE}, installed by Helm, lends a host", f"{_ready_pods(cluster, _RELEASE)}, on kubelet {KUBELET}"
+    yield (
+        f"{_WITHOUT_GUARD}, installed by Helm, lends a host",
+        f"{_ready_pods(cluster, _WITHOUT_GUARD)}, on kubelet {KUBELET}",
+    )
 
 
-def _upgrade(cluster: HostCluster, lent: LentHost) -> Facts:
+def _change_release(cluster: HostCluster, lent: LentHost, version: str, chart: Path = CHART) -> str:
+    """Upgrade to a chart with its own image, or roll back to an older image under it. The lending must go on."""
     before = lent.identities()
-    _helm_upgrade(cluster, SYSTEM_NAMESPACE, {})
-    _helm_upgrade(cluster, AGENT_NAMESPACE, {})
-    pods = _ready_pods(cluster, __version__)
+    is_rollback = chart == CHART and version != __version__
+    for namespace in (SYSTEM_NAMESPACE, AGENT_NAMESPACE):
+        _helm_upgrade(cluster, namespace, {"image": {"tag": version if is_rollback else ""}}, chart)
+    pods = _ready_pods(cluster, version)
     lent.await_joined()
     assert lent.identities() == before
-    yield f"Upgrade to {__version__}", f"{pods}; the Machine, the Node and the job's process are the same"
+    return f"{pods}; the Machine, the Node and the job's process are the same"
 
 
-def _turn_messages_on(cluster: HostCluster) -> Facts:
-    kubectl = partial(cluster.plane.kubectl, "-n", SYSTEM_NAMESPACE)
-    kubectl("create", "secret", "generic", _MESSAGES, f"--from-literal=chat=json://127.0.0.1:{_WEBHOOK_PORT}")
-    _helm_upgrade(cluster, SYSTEM_NAMESPACE, {"messages": {"secret": _MESSAGES}, "contact": "Platform team"})
-    received = kubectl("exec", f"deploy/{_MESSAGES}", "--", "python3", "-c", _RECEIVE_TEST_MESSAGE)
+def _change_release_in_guarded_night(cluster: HostCluster, lent: LentHost, version: str) -> Facts:
+    lent.await_guard("Lent until")
+    stop_time = lent.stop_time()
+    outcome = _change_release(cluster, lent, version)
+    assert lent.stop_time() == stop_time
+    yield f"Change to {version} in a guarded night", f"{outcome}, and so is the host's time"
+
+    lent.hand_back()
+    assert lent.has_receipt, lent.status.condition("HostVacated")
+    lent.await_guard("Yours")
+    lent.lend()
+    yield f"That hand-back under {version}", "the host confirms it, runs nothing of the cluster's, and joins again"
+
+
+def _turn_messages_on(cluster: HostCluster, chart: Path) -> None:
+    destination = f"--from-literal=chat=json://127.0.0.1:{_WEBHOOK_PORT}"
+    cluster.plane.kubectl("-n", SYSTEM_NAMESPACE, "create", "secret", "generic", _MESSAGES, destination)
+    _helm_upgrade(cluster, SYSTEM_NAMESPACE, {"messages": {"secret": _MESSAGES}, "contact": "Platform team"}, chart)
+
+
+def _send_test_message(cluster: HostCluster) -> Facts:
+    in_pod = ("-n", SYSTEM_NAMESPACE, "exec", f"deploy/{_MESSAGES}", "--")
+    received = cluster.plane.kubectl(*in_pod, "python3", "-c", _RECEIVE_TEST_MESSAGE)
     assert json.loads(received)["message"]
-    yield "Messages are turned on", "`fivespot test-message` in their Pod reaches a webhook"
+    yield "Messages after the upgrade", "`fivespot test-message` in their Pod reaches a webhook"
 
 
 def _turn_guard_on(lent: LentHost) -> Facts:
@@ -133,13 +165,7 @@ def _turn_guard_on(lent: LentHost) -> Facts:
     assert not lent.has_receipt, "the host joined without a guard"
     lent.lend()
     lent.await_guard("Lent until")
-    yield "The guard is turned on", f"the host that {_RELEASE} lent comes back, and joins again with a guard"
-
-    lent.hand_back()
-    assert lent.has_receipt, lent.status.condition("HostVacated")
-    lent.await_guard("Yours")
-    lent.lend()
-    yield "A guarded hand-back", "the host confirms it, `ps` shows nothing of the cluster's, and it joins again"
+    yield "The guard is turned on", f"the host that {_WITHOUT_GUARD} lent comes back, and joins again with a guard"
 
 
 def _reclaim_by_agent(cluster: HostCluster, lent: LentHost) -> Facts:
@@ -151,28 +177,31 @@ def _reclaim_by_agent(cluster: HostCluster, lent: LentHost) -> Facts:
     yield "The owner starts a program", "the agent reports it; the host comes back, and joins again after the reclaim"
 
 
-def _roll_back(cluster: HostCluster, lent: LentHost) -> Facts:
+def _roll_back_without_guard(cluster: HostCluster, lent: LentHost) -> Facts:
     """Take the steps of "Roll back" in docs/operate/install.md."""
     _ready_pods(cluster, __version__)
     lent.await_guard("Lent until")
     before = lent.identities()
     lent.set_guard(enabled=False)
     _fivespot(cluster, "unhook", "-A")
-    image = {"tag": _RELEASE}
+    image = {"tag": _WITHOUT_GUARD}
     _helm_upgrade(cluster, SYSTEM_NAMESPACE, {"image": image, "messages": {"secret": ""}, "contact": ""})
     _helm_upgrade(cluster, AGENT_NAMESPACE, {"image": image})
-    pods = _ready_pods(cluster, _RELEASE)
+    pods = _ready_pods(cluster, _WITHOUT_GUARD)
     _fivespot(cluster, "unhook", "-A")
     lent.await_guard("no end set")
     lent.await_joined()
     assert lent.identities() == before
-    yield f"Roll-back to {_RELEASE} with a guarded host", f"{pods}; the job runs on, and the host's time is lifted"
+    yield (
+        f"Roll-back to {_WITHOUT_GUARD} with a guarded host",
+        f"{pods}; the job runs on, and the host's time is lifted",
+    )
 
     lent.hand_back()
     lent.await_guard("Yours")
     lent.lend()
     lent.await_guard("The guard leaves them alone")
-    yield f"A hand-back under {_RELEASE}", "the host comes back, and joins again without a guard"
+    yield f"A hand-back under {_WITHOUT_GUARD}", "the host comes back, and joins again without a guard"
 
 
 def _join_first_host(cluster: HostCluster) -> None:
@@ -241,8 +270,8 @@ def _ready_pods(cluster: HostCluster, version: str) -> str:
 
 DEPLOYED = Proof(
     "deployed",
-    f"Running as Pods on a real kubelet, fivespot is upgraded from {_RELEASE}, has the guard turned on and is rolled "
-    "back, each while a host is lent. The host comes back and joins again each time.",
+    f"Running as Pods on a real kubelet, fivespot is upgraded from {_PREVIOUS} in the middle of a guarded night and "
+    f"from {_WITHOUT_GUARD}, and is rolled back to both. The lent host keeps its job, comes back, and joins again.",
     steps(_prove, ("buildah",)),
     900.0,
 )

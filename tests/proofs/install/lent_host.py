@@ -91,6 +91,11 @@ class LentHost:
     def has_receipt(self) -> bool:
         return self.status.condition("HostVacated").status == "True"
 
+    def stop_time(self) -> str:
+        """Return the time at which the guard is to stop the jobs, as it reads it from its Node."""
+        node = self._api.get("v1", "Node", self.host.name)
+        return str(node["metadata"]["labels"]["5spot.node.cluster.x-k8s.io/stop-at"])
+
     def identities(self) -> list[str]:
         """Return the uids of the Machine and the Node, and the process id of the job."""
         machine = self._api.get(*MACHINE, self.host.name, NAMESPACE)
