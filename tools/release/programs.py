@@ -24,7 +24,9 @@ class ReleaseError(RuntimeError):
 
 def say(line: str) -> None:
     """Report progress on standard error."""
-    print(line, file=sys.stderr, flush=True)
+    # One write, so that the lines of several threads stay apart.
+    sys.stderr.write(f"{line}\n")
+    sys.stderr.flush()
 
 
 def cache() -> Path:
