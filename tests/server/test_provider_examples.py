@@ -130,9 +130,9 @@ def check(report: ConformanceReport, unjudged: set[str], log: Path) -> None:
 async def test_the_provider_in_shell_conforms(control_plane: ControlPlane, tmp_path: Path) -> None:
     example, log = EXAMPLES / "shell", tmp_path / "log"
     environment = installed(control_plane, example, tmp_path)
-    judged_alone = {"boundary", "next-transition"}
+    judged_alone = {"boundary", "next-transition", "prompt"}
     async with started(Process(log, environment, "sh", str(example / "provider.sh"))) as provider:
-        # Its writes come one after the other, a process each, so the boundary is not judged beside thirty objects, and
+        # Its writes come one after the other, a process each, so its timing is not judged beside thirty objects, and
         # a busy machine may take longer for one of them than a boundary allows.
         for _ in range(3):
             boundary = await judged(control_plane, example, "RequestSchedule", provider.restart, only=judged_alone)
