@@ -27,6 +27,19 @@ def evicted_pods(user):
     return {entry["objectRef"]["name"] for entry in created}
 
 
+def running_job_pod(user):
+    pods = json.loads(user.run("kubectl get pods -l job-name=hello --field-selector=status.phase=Running -o json"))
+    [pod] = pods["items"]
+    return pod["metadata"]["name"]
+
+
+def assert_only_the_job_was_evicted(user, pod):
+    """A scheduler that lags behind the cordon can put the Pod's successors on the Node, so the number varies."""
+    evicted = evicted_pods(user)
+    assert pod in evicted
+    assert all(name.startswith("hello-") for name in evicted), evicted
+
+
 def wait_for_stubborn_pod(host):
     until(lambda: JOB in list_processes(host).of_cluster, what=f"a Pod of the DaemonSet runs on {host.name}")
 
@@ -61,9 +74,10 @@ def test_the_guide_lends_a_server_twice_and_its_undoing_spares_the_other_node(tm
             assert is_tainted(user.nodes()[lent.name])
             assert ("example.com/gpu" in user.nodes()[lent.name]["metadata"]["labels"]) == (night == 2)
             wait_for_stubborn_pod(lent)
+            pod = running_job_pod(user)
             user.skip_to_the_drain()
             user.follow("6.")
-            assert len(evicted_pods(user)) == night
+            assert_only_the_job_was_evicted(user, pod)
             assert list(user.nodes()) == [own.name]
             assert list_processes(lent).of_cluster == []
             lent.run("fivespot-host status; test ! -e /etc/kubernetes/kubelet.conf")
@@ -88,13 +102,14 @@ def test_a_server_that_was_joined_by_hand_is_lent_twice_and_keeps_no_container(t
         user.follow("2.", RECIPE)
         user.follow("3.", RECIPE)
         user.api.create(stubborn_pods())
-        for night in (1, 2):
+        for _night in (1, 2):
             user.follow("5.")
             assert is_tainted(user.nodes()[host.name])
             wait_for_stubborn_pod(host)
+            pod = running_job_pod(user)
             user.skip_to_the_drain()
             user.run(f"kubectl wait sm/{host.name} --for=jsonpath='{{.status.phase}}'=Inactive --timeout=170s")
-            assert len(evicted_pods(user)) == night
+            assert_only_the_job_was_evicted(user, pod)
             assert user.nodes() == {}
             assert list_processes(host).of_cluster == []
             user.run("fivespot override clear tbss/nights")
