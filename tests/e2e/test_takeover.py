@@ -23,7 +23,7 @@ from support.doc_pages import read_page
 from support.machines import MACHINE, SCHEDULE, machine, market, reference, schedule
 from support.rig import MACHINES
 from support.sandbox import shell_in
-from support.transcript import shell
+from support.transcript import replay_section, shell
 
 PAGE = MANIFESTS.parent / "docs" / "guides" / "migrating-from-5-spot.md"
 ALWAYS = {"daysOfWeek": ["mon-sun"], "hoursOfDay": ["0-23"]}
@@ -51,9 +51,14 @@ class Reader:
         for script in self.blocks(heading):
             self.run(script)
 
-    def run(self, script: str) -> None:
+    def compare(self, heading: str) -> None:
+        """Follow a section, whose commands have to print what the page shows."""
+        replay_section(f"guides/{PAGE.name}", heading, self.run, real_time=True)
+
+    def run(self, script: str) -> str:
         done = shell(script, self.shell)
         assert done.returncode == 0, f"{script}\n{done.stdout}"
+        return done.stdout
 
     def _complete_the_cluster(self) -> None:
         """Give the Cluster the control plane and the kubeconfig that a working one has, and that `doctor` asks for."""
@@ -117,7 +122,7 @@ def codes(findings: list[tuple[str, str, str]]) -> list[str]:
 def test_the_take_over_and_the_way_back_keep_every_machine(reader: Reader) -> None:
     api, namespace = reader.api, reader.namespace
     assert reader.at_work() == THEIRS
-    reader.follow("1.")
+    reader.compare("1.")
 
     # The stand-in neither corrects this verdict nor deletes Machines, which leaves the dry run something to report.
     api.create(market("always", namespace, {"sessions": [ALWAYS]}))
@@ -175,8 +180,8 @@ def test_a_wrong_image_leaves_5_spot_at_work_and_the_second_attempt_leaves_nothi
     for step in ("1.", "3.", "4."):
         reader.follow(step)
     assert reader.at_work() == OURS
-    for step in ("5.", "Clean up"):
-        reader.follow(step)
+    reader.follow("5.")
+    reader.compare("Clean up")
     kinds = "all,serviceaccount,configmap,clusterrole,clusterrolebinding,validatingadmissionpolicybinding"
     assert not reader.plane.kubectl("get", kinds, "-A", "-o=name", "-l", "app.kubernetes.io/name=5spot")
     assert reader.at_work() == OURS

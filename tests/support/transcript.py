@@ -66,11 +66,11 @@ def replay(name: str | Path, environment: Mapping[str, str]) -> None:
     _compare(page, steps, run, _stable)
 
 
-def replay_section(name: str, section: str, run: Callable[[str], str]) -> None:
-    """Compare the commands of one section with what ``run`` returns for each. Only uids may differ."""
+def replay_section(name: str, section: str, run: Callable[[str], str], *, real_time: bool = False) -> None:
+    """Compare the commands of one section with what ``run`` returns for each. In virtual time only uids may differ."""
     steps = read_page(DOCS / name, section).steps
     assert steps
-    _compare(DOCS / name, steps, lambda step: run(step.script), lambda text: _UID.sub("*", _quoted(text)))
+    _compare(DOCS / name, steps, lambda step: run(step.script), _stable if real_time else _without_uids)
 
 
 def compare_text(name: str, after: str, output: str) -> None:
@@ -108,6 +108,10 @@ def _compare(page: Path, steps: list[Step], run: Callable[[Step], str], essence:
 
 def _quoted(output: str) -> str:
     return "".join(f"{line.rstrip()}\n" for line in output.splitlines())
+
+
+def _without_uids(output: str) -> str:
+    return _UID.sub("*", _quoted(output))
 
 
 def _stable(output: str) -> str:

@@ -60,6 +60,13 @@ def test_a_server_is_booked_freed_and_taken_back(lab):
     assert lab.rig.named("lab-1").present()
 
 
+def test_an_override_says_what_it_changes(lab):
+    command = "fivespot override set tbss/nights --on --until 15:00 --reason rehearsal"
+    lab.lend(HEALTHY)
+    lab.until(2, "12:00")
+    compare_text("schedules/overrides.md", command, lab.run(command))
+
+
 def test_a_second_name_waits_for_its_server(lab):
     lab.lend(HEALTHY)
     lab.until(1, "20:00")
