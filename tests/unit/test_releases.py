@@ -16,6 +16,7 @@ from compat.guarded import Guarded
 from compat.public import PUBLIC, documented_names
 from compat.servers import Servers
 from compat.stored import GROUP, resource_of, verdict_of
+from compat.unreachable import Unreachable
 from controlplane import read_crds
 from controlplane.ports import free_ports
 from fivespot import __version__
@@ -73,7 +74,7 @@ async def other_verdicts(objects: dict) -> set[str]:
 todays_schemas = cache(partial(schemas.describe, REPOSITORY))
 todays_operations = cache(partial(operations.describe, REPOSITORY, documented_only=False))
 PARTS = ("python", "operations", "schemas", "stored")
-COURSES = {"fleet": Fleet, "servers": Servers, "guarded": Guarded}
+COURSES = {"fleet": Fleet, "servers": Servers, "guarded": Guarded, "unreachable": Unreachable}
 
 
 def test_every_release_in_the_changelog_is_recorded_and_work_in_progress_has_a_higher_version() -> None:

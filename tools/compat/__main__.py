@@ -42,6 +42,8 @@ def main() -> None:
         records["servers"] = import_module("compat.servers").Servers(checkout).record()
     if (checkout / "fivespot" / "guard").exists():
         records["guarded"] = import_module("compat.guarded").Guarded(checkout).record()
+    if (checkout / "fivespot" / "lending" / "silence.py").exists():
+        records["unreachable"] = import_module("compat.unreachable").Unreachable(checkout).record()
     folder.mkdir(parents=True)
     for name, record in records.items():
         lines = (f"{json.dumps(key)}: {json.dumps(value, separators=(',', ':'))}" for key, value in record.items())

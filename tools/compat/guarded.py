@@ -27,6 +27,7 @@ from .course import SETS, at, lab
 from .servers import OWNER, RECLAIM, Servers, address, host_list
 from .stored import NAMESPACE, SCHEDULED_MACHINES
 
+GUARD: Final = {"onScheduleFailure": "HandBack", "enforceOnHost": True}
 _SERVERS: Final = {"lent": 1, "taken": 2, "confirmed": 3, "rejoined": 4, "deleted": 5, "booked": 6}
 
 
@@ -53,7 +54,7 @@ class Guarded(Servers):
                 yield
 
     def bodies(self, member: Json) -> list[Json]:
-        member["handback"] |= {"onScheduleFailure": "HandBack", "enforceOnHost": True}
+        member["handback"] |= GUARD
         return [lab(SETS, template={"spec": member}, hosts=host_list(**_SERVERS))]
 
     async def change(self) -> None:
