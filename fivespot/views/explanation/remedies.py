@@ -122,9 +122,8 @@ def _decisions(evaluated: Evaluated) -> Iterator[Remedy]:
         elif waiting:
             yield Remedy("ExplainSet", "its set decides when it starts", f"fivespot why {namespace}/sms/{owner}")
         if stopped_by_set(snapshot.head):
-            # The set would undo an edit of the member.
             advice = f"set {owner} stops it: it is off the list, the template says so, or the set is being deleted"
-            yield Remedy("EditSet", advice, f"kubectl -n {namespace} edit sms {owner}")
+            yield Remedy("EditSet", advice, _edit_command(snapshot.head))
             return
     if evaluated.plan.want is Want.TAKEN_BACK and (other := evaluated.reported.taken_back_by):
         advice = f"a stop on {names.KIND} {other} keeps its server down; to see how to end it"
@@ -242,7 +241,7 @@ def _machine(evaluated: Evaluated) -> Iterator[Remedy]:
             f"kubectl -n {namespace} get {_CLUSTERS}",
         )
     if plan.reason == Reason.REFERENCES_INVALID:
-        yield Remedy("EditSpec", "its spec is invalid; to correct it", f"kubectl -n {namespace} edit {_OWN} {name}")
+        yield Remedy("EditSpec", "its spec is invalid; to correct it", _edit_command(snapshot.head))
     if plan.phase is Phase.ERROR and plan.want is Want.ACTIVE:
         yield from _in_the_way(evaluated)
     if evaluated.remembered and plan.phase is Phase.ERROR:
@@ -275,6 +274,8 @@ def _stalled_provider(evaluated: Evaluated) -> Iterator[Remedy]:
     needs_help = f"the provider of {child} needs help; to see what it reports"
     yield Remedy("DescribeChild", repairs.pop(describe, needs_help), describe)
     yield from (Remedy("RepairChild", advice, command) for command, advice in repairs.items())
+    if plan.reason == Reason.PROVISIONING_STALLED and names.LABEL_SET in head.labels:
+        yield Remedy("EditSet", "if the spec is wrong, correct it in its set", _edit_command(head))
 
 
 def _lateness(evaluated: Evaluated) -> Iterator[Remedy]:
@@ -306,10 +307,15 @@ def _missed_start(evaluated: Evaluated) -> Iterator[Remedy]:
     head, missed = evaluated.snapshot.head, evaluated.status.condition(ConditionType.START_MISSED)
     if not missed.is_true or missed.reason == Reason.NOT_LAUNCHABLE or not evaluated.plan.want.down or head.deleting:
         return
-    owner = head.labels.get(names.LABEL_SET)
     advice = "it tries again in its next window, so repair the server or its login by then; if the spec is wrong"
-    target = f"sms {owner}" if owner else f"{_OWN} {head.name}"
-    yield Remedy("RepairStart", advice, f"kubectl -n {head.namespace} edit {target}")
+    yield Remedy("RepairStart", advice, _edit_command(head))
+
+
+def _edit_command(head: Head) -> str:
+    """Return the command that edits a spec where it comes from. A set would undo an edit of its member."""
+    set_name = head.labels.get(names.LABEL_SET)
+    target = f"sms {set_name}" if set_name else f"{_OWN} {head.name}"
+    return f"kubectl -n {head.namespace} edit {target}"
 
 
 def _launch(evaluated: Evaluated) -> Iterator[Remedy]:
@@ -318,9 +324,7 @@ def _launch(evaluated: Evaluated) -> Iterator[Remedy]:
     if not launch.is_false or head.deleting:
         return
     if launch.reason in (Reason.VERSION_INVALID, Reason.UNKNOWN_FIELDS):
-        yield Remedy(
-            "EditSpec", "its spec has a mistake; to correct it", f"kubectl -n {head.namespace} edit {_OWN} {head.name}"
-        )
+        yield Remedy("EditSpec", "its spec has a mistake; to correct it", _edit_command(head))
     elif launch.reason == Reason.CLUSTER_NOT_READY:
         yield Remedy(
             "CheckCluster",
@@ -368,7 +372,7 @@ def _in_the_way(evaluated: Evaluated) -> Iterator[Remedy]:
 
 def _refused(evaluated: Evaluated, reason: str) -> Iterator[Remedy]:
     """Yield the remedy for a request that the API server refused."""
-    namespace, name = evaluated.snapshot.head.namespace, evaluated.snapshot.head.name
+    namespace = evaluated.snapshot.head.namespace
     code, verb, resource = evaluated.status.refusal or ("", "", "")
     if code == RefusalCode.MISSING_RIGHT:
         yield Remedy(
@@ -391,7 +395,7 @@ def _refused(evaluated: Evaluated, reason: str) -> Iterator[Remedy]:
         )
     elif code == RefusalCode.INVALID_SPEC:
         yield Remedy(
-            "EditSpec", "the API server rejects the spec; to correct it", f"kubectl -n {namespace} edit {_OWN} {name}"
+            "EditSpec", "the API server rejects the spec; to correct it", _edit_command(evaluated.snapshot.head)
         )
 
 
