@@ -91,7 +91,7 @@ async def test_it_lives_through_an_outage_and_a_new_token(control_plane, api, na
             secret = {"apiVersion": "v1", "kind": "Secret", "metadata": {"name": "queue-token", "namespace": HOME}}
             api.create({**secret, "stringData": {"token": f"{service.token}\n"}})
             await until("Busy", active=True)
-            [series] = re.findall(r"^queue_reads\S+", PAGE.read_text(), re.MULTILINE)
+            [series] = re.findall(r"`(queue_reads\S+)`", PAGE.read_text())
             assert manager.metrics()[series] >= 1
 
             service.down = True

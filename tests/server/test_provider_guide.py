@@ -9,6 +9,7 @@ from pathlib import Path
 import pytest
 
 from controlplane import ControlPlane
+from controlplane.ports import free_ports
 from support.doc_pages import read_page
 
 pytestmark = pytest.mark.programs
@@ -33,7 +34,7 @@ def test_the_page_works_from_top_to_bottom(control_plane: ControlPlane, tmp_path
         "HOME": str(tmp_path),
         **{name: os.environ[name] for name in ("PYTHONPATH",) if name in os.environ},
         # Other tests listen on this machine, too.
-        "METRICS_PORT": "0",
+        "METRICS_PORT": str(free_ports(1)[0]),
         "HEALTH_PORT": "0",
         "PYTHONDONTWRITEBYTECODE": "1",
         # The plugins of this checkout would look for options of their own.

@@ -8,6 +8,7 @@ from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 from controlplane.build import build
+from controlplane.ports import free_ports
 from controlplane.versions import DEFAULT_KUBERNETES
 from harness.wait import slowdown
 from proofs.proof import REPOSITORY, Proof
@@ -51,7 +52,7 @@ class _User:
             "PATH": os.pathsep.join([str(self._programs), str(kubectl.parent), os.defpath]),
             "HOME": str(self._home),
             # Two users run their managers at once.
-            "METRICS_PORT": "0",
+            "METRICS_PORT": str(free_ports(1)[0]),
             "HEALTH_PORT": "0",
         }
         guide.run(folder, environment, _SECONDS * slowdown())
