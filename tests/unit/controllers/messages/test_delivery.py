@@ -203,10 +203,9 @@ def test_the_command_tries_every_destination_and_fails_if_one_does(mail, webhook
     assert [each.recipients for each in mail.mails] == [["ana@example.com"]]
 
 
-def test_the_manual_shows_what_the_command_prints(mail, webhook, tmp_path):
+def test_the_manual_shows_what_the_command_prints(webhook, tmp_path):
     (tmp_path / "teams").write_text(f"json://{webhook.address}")
-    (tmp_path / "owners").write_text(mail.url)
-    result = CliRunner().invoke(cli, ["test-message", f"--message-destinations={tmp_path}", "--owner=you@example.com"])
+    result = CliRunner().invoke(cli, ["test-message", f"--message-destinations={tmp_path}"])
     compare_text("operate/messages.md", "It prints a line for each key", result.output)
 
 
