@@ -139,6 +139,7 @@ def test_the_report_has_a_lost_night_and_a_late_morning(lab, tmp_path, monkeypat
     lab.run("hold lab-3 --until 07:12")
     lab.until(13, "12:00")
     lab.replay("guides/report.md", "Read the month")
+    lab.run("report --png month.png")
     picture = (tmp_path / "month.png").read_bytes()
     if is_updating():
         (DOCS / "images" / "report.png").write_bytes(picture)
