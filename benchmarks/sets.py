@@ -53,7 +53,7 @@ class _Night:
             {"name": f"host-{number}", "hostID": f"sn-{number}", "owners": {"users": [f"owner-{number}@example.com"]}}
             for number in range(count)
         ]
-        self._silent = self._hosts[: count // 20]
+        self._without_receipt = self._hosts[: count // 20]
 
     def create(self) -> None:
         night = {"name": "night", "active": True, "until": rfc3339(datetime.now(UTC) + timedelta(hours=12))}
@@ -91,13 +91,17 @@ class _Night:
     def hand_back(self) -> None:
         self._patch_spec(_SCHEDULE, overrides=None)
         self._play(self._hosts, PlayedMachine.await_deletion)
-        self._play(self._silent, PlayedMachine.finish_drain)
-        confirming = self._hosts[len(self._silent) :]
+        self._play(self._without_receipt, PlayedMachine.finish_drain)
+        confirming = self._hosts[len(self._without_receipt) :]
         self._play(confirming, PlayedMachine.finish_drain, PlayedMachine.send_receipt, PlayedMachine.finalize)
 
     def await_mails(self) -> None:
-        self._play(self._silent, PlayedMachine.finalize)
-        owners = {host["owners"]["users"][0] for host in self._silent}
+        # A receipt is awaited until the reserve begins, which would be in almost an hour.
+        longer_reserve = {"spec": {"handback": {"reserve": "59m"}}}
+        for host in self._without_receipt:
+            self._api.patch(names.API_VERSION, names.KIND, host["name"], _NAME, longer_reserve)
+        self._play(self._without_receipt, PlayedMachine.finalize)
+        owners = {host["owners"]["users"][0] for host in self._without_receipt}
         eventually(lambda: owners <= self._recipients(), PATIENCE, what="the mails", poll=1)
         if others := self._recipients() - owners - {_OPERATORS}:
             raise RuntimeError(f"{len(others)} owners got a mail although their hosts sent a receipt")
