@@ -121,7 +121,7 @@ def test_previews_know_the_shortest_grace_before_it_begins_and_after_it_is_lifte
             async with system.manager():
                 own = await foreseen(system)
         assert (longer[0], own[0]) == (600, 60)
-        assert "600 s" in longer[1]
-        assert "60 s" in own[1]
+        assert "10 min" in longer[1]
+        assert "1 min" in own[1]
 
     run_virtual(run())
