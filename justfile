@@ -69,8 +69,8 @@ test-real *ARGS: build-controlplane
     }
     stage --server real -m alone "$@"
     stage --server real -m "(server or programs or costly) and not alone" -n {{ server_jobs }} {{ by_file }} "$@"
-    # The embedded server again, with kubectl and with Cluster API's own definitions.
-    stage --programs -m server -n {{ jobs }} {{ by_file }} "$@"
+    # On the embedded server, the tests that `test` has left out. `./dev prove embedded` repeats all of them.
+    stage --programs -m "server and (programs or costly)" -n {{ jobs }} {{ by_file }} "$@"
     exit $code
 
 # Run the demo and the daily commands on the lowest dependencies that pyproject.toml allows; needs Python 3.11

@@ -6,7 +6,7 @@ from controlplane import ControlPlane
 from e2e.newcomer import newcomer
 from support.transcript import shell
 
-pytestmark = [pytest.mark.server, pytest.mark.slow, pytest.mark.usefixtures("hosts_available")]
+pytestmark = [pytest.mark.server, pytest.mark.slow, pytest.mark.long, pytest.mark.usefixtures("hosts_available")]
 
 
 def test_cluster_api_reaches_the_other_cluster_and_a_renewal_cannot_redirect_it(tmp_path):

@@ -108,6 +108,7 @@ def lend(cluster, **spec):
     cluster.plane.api.create(cluster.scheduled_machine(cluster.hosts[0], {**SWITCH, "name": "switch"}, **spec))
 
 
+@pytest.mark.long
 def test_node_js_and_a_python_script_each_take_the_host_back():
     node, python = node_js(), Path(sys.base_prefix)
     with HostCluster(agent=True, shared=[node]) as cluster:
@@ -131,6 +132,7 @@ def test_node_js_and_a_python_script_each_take_the_host_back():
                 assert f"process-match: {entry}" in owner.status["message"]
 
 
+@pytest.mark.long
 def test_an_agent_that_hangs_is_restarted_and_one_that_stays_away_raises_the_alert():
     with HostCluster(agent=True) as cluster:
         api, [host], owner = cluster.plane.api, cluster.hosts, Owner(cluster)

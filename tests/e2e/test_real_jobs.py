@@ -17,6 +17,7 @@ from testhosts import NAMESPACE, HostCluster
 pytestmark = [
     pytest.mark.server,
     pytest.mark.slow,
+    pytest.mark.long,
     pytest.mark.usefixtures("hosts_available"),
 ]
 

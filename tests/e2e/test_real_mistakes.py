@@ -16,7 +16,7 @@ from e2e.real_hosts import until
 from fivespot.api import names
 from support.doc_pages import read_page
 
-pytestmark = [pytest.mark.server, pytest.mark.slow, pytest.mark.usefixtures("hosts_available")]
+pytestmark = [pytest.mark.server, pytest.mark.slow, pytest.mark.long, pytest.mark.usefixtures("hosts_available")]
 
 SHARED_BINDING = ("rbac.authorization.k8s.io/v1", "ClusterRoleBinding", "5spot-existing-control-planes")
 

@@ -104,6 +104,11 @@ def long_tests(budget: Budget) -> Result:
     return Result(facts, [*alone.failures, *others.failures], summary=f"Besides those that run alone, {others.summary}")
 
 
+def embedded(budget: Budget) -> Result:
+    """Run all server tests on the embedded server, with the built programs and Cluster API's own definitions."""
+    return run_pytest(["tests/server", "--programs", "-m", "server", "-n", str(budget.jobs), "--dist=loadfile"])
+
+
 def ui(_: Budget) -> Result:
     """Run all tests of the web UI in Chromium, collect their measurements, and renew the pictures of its page."""
     with tempfile.NamedTemporaryFile("r") as measured:
@@ -145,7 +150,14 @@ PROOFS = (
     ),
     Proof("mutants", "The simulation's checker detects deliberate mistakes in the product.", mutants, 1200.0),
     Proof("fuzz", "No input from outside crashes a reader, hangs it, or takes more than linear time.", fuzz, 600.0),
-    Proof("long", "The tests that take too long for every change pass on the real API server.", long_tests, 1500.0),
+    Proof("long", "The tests that take too long for every change pass on the real API server.", long_tests, 2400.0),
+    Proof(
+        "embedded",
+        "With Cluster API's own definitions, the embedded API server passes exactly the server tests that are not "
+        "listed as needing the real one.",
+        embedded,
+        600.0,
+    ),
     Proof(
         "freezes",
         "A leader that was frozen changes nothing that another leader has decided meanwhile, on the real API server.",

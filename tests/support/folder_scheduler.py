@@ -1,24 +1,35 @@
-"""Distribution of test files to workers: files of a folder that share an expensive fixture stay together."""
+"""Distribution of test files to workers: files that share an expensive fixture stay together."""
 
 from __future__ import annotations
 
+from fnmatch import fnmatchcase
 from typing import Final
 
 from xdist.scheduler import LoadFileScheduling  # type: ignore[import-untyped]
 
 __all__ = ["FolderScheduling"]
 
-_TOGETHER: Final = ("tests/e2e/", "tests/server/faults/")
-"""Folders whose tests share a control plane, which every worker that runs one of their files would start."""
-_APART: Final = ("tests/e2e/test_outages.py", "tests/e2e/test_simulated_core.py")
-"""Files in those folders that use only control planes of their own."""
+_GROUPS: Final = {
+    # Test hosts keep deadlines in real time, so at most two workers run them.
+    "tests/e2e/test_real_network.py": "hosts on a LAN",
+    "tests/e2e/test_real_*": "other hosts",
+    "tests/e2e/test_sandbox.py": "other hosts",
+    # These use only control planes of their own.
+    "tests/e2e/test_operations_page.py": None,
+    "tests/e2e/test_outages.py": None,
+    "tests/e2e/test_simulated_core.py": None,
+    "tests/e2e/test_takeover.py": None,
+    "tests/e2e/test_v1alpha1_migration.py": None,
+    # These share a control plane, which every worker that runs one of their files would start.
+    "tests/e2e/*": "Cluster API",
+    "tests/server/faults/*": "faults",
+}
+"""One worker runs all files of a group. The first pattern that matches decides, and None leaves a file by itself."""
 
 
 class FolderScheduling(LoadFileScheduling):  # type: ignore[misc]
-    """As ``--dist loadfile``, with some folders in the place of their files."""
+    """As ``--dist loadfile``, with some groups in the place of their files."""
 
     def _split_scope(self, nodeid: str) -> str:
         file = nodeid.partition("::")[0]
-        if file in _APART:
-            return file
-        return next((folder for folder in _TOGETHER if file.startswith(folder)), file)
+        return next((group for pattern, group in _GROUPS.items() if fnmatchcase(file, pattern)), None) or file

@@ -57,7 +57,7 @@ _PROOFS: Final[Stage] = (
 )
 # Some of the long tests give thousands of machines a limited time, so only steps that yield run beside them.
 _LONG_TESTS: Final[Stage] = (
-    (Step("prove", "long"),),
+    (Step("prove", "long"), Step("prove", "embedded")),
     (
         Step("prove", "mutants", yields_cpu=True),
         Step("prove", "answers", "--cases 300", yields_cpu=True),
