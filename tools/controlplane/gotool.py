@@ -86,5 +86,15 @@ def go_environment() -> dict[str, str]:
     """Return the caller's environment without the variables that would change the build."""
     unwanted = {"GOOS", "GOARCH", "GOBIN", "GOEXPERIMENT"}
     kept = {name: value for name, value in os.environ.items() if name not in unwanted}
-    # GOTOOLCHAIN=local keeps `go` from replacing itself by another release behind our back.
-    return {**kept, "GOFLAGS": "-mod=mod", "GOWORK": "off", "GOTOOLCHAIN": "local", "CGO_ENABLED": "0"}
+    return {
+        # The compiler is faster with fewer garbage collections. The limit keeps that from taking too much memory.
+        "GOGC": "400",
+        "GOMEMLIMIT": "2GiB",
+        **kept,
+        # The linker would strip the debugging information anyway.
+        "GOFLAGS": "-mod=mod -gcflags=all=-dwarf=false",
+        "GOWORK": "off",
+        # This keeps `go` from replacing itself by another release behind our back.
+        "GOTOOLCHAIN": "local",
+        "CGO_ENABLED": "0",
+    }
