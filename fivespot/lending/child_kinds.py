@@ -22,10 +22,16 @@ BACK_OFF: Final = frozenset({REMOTE_MACHINE})
 REMOTE_FINALIZER: Final = "remotemachine.k0smotron.io/finalizer"
 """k0smotron's, which it never removes from a RemoteMachine that got no host from its pool."""
 
+_MACHINE_NAME_LABEL: Final = "k0smotron.io/machine-name"
+_NODE_LABELS_FLAG: Final = "node-labels"
+
+
+def _node_registration(spec: dict[str, Any]) -> Any:
+    return _member(_member(spec, "joinConfiguration", {}), "nodeRegistration", {})
+
 
 def _kubeadm(spec: dict[str, Any], taints: Taints) -> None:
-    registration = _member(_member(spec, "joinConfiguration", {}), "nodeRegistration", {})
-    present = _member(registration, "taints", [])
+    present = _member(_node_registration(spec), "taints", [])
     ours = {(taint["key"], taint["effect"]) for taint in taints}
     # The API server refuses a Node that has one key with one effect twice.
     kept = [t for t in present if not isinstance(t, dict) or (str(t.get("key")), str(t.get("effect"))) not in ours]
@@ -83,3 +89,33 @@ def add_kata_file(kind: str, spec: dict[str, Any], owner: str) -> None:
     # Cluster API refuses two files of one path.
     kept = [file for file in files if not isinstance(file, dict) or file.get("path") != path]
     files[:] = [*kept, {"path": path, "permissions": "0644", **content}]
+
+
+def add_machine_name_label(api_version: str, spec: dict[str, Any], machine: str) -> None:
+    """Let the kubelet of a KubeadmConfig register with the label by which k0smotron finds the Node of a Machine.
+
+    Without it, k0smotron finds only a Node that has the Machine's name or the RemoteMachine's address.
+    """
+    registration = _node_registration(spec)
+    if api_version.endswith("/v1beta1"):
+        by_name = _member(registration, "kubeletExtraArgs", {})
+        by_name[_NODE_LABELS_FLAG] = _with_machine_name(by_name.get(_NODE_LABELS_FLAG), machine)
+        return
+    arguments = _member(registration, "kubeletExtraArgs", [])
+    # Cluster API refuses two arguments of one name.
+    flag = next((each for each in arguments if isinstance(each, dict) and each.get("name") == _NODE_LABELS_FLAG), None)
+    if flag is None:
+        flag = {"name": _NODE_LABELS_FLAG}
+        arguments.append(flag)
+    flag["value"] = _with_machine_name(flag.get("value"), machine)
+
+
+def _with_machine_name(labels: object, machine: str) -> object:
+    """Extend the value of ``--node-labels``, unless it has the label already or is of the wrong type."""
+    label = f"{_MACHINE_NAME_LABEL}={machine}"
+    if labels is None or labels == "":
+        return label
+    if not isinstance(labels, str) or f"{_MACHINE_NAME_LABEL}=" in labels:
+        return labels
+    # It comes first, because the kubelet's command line is split at a space in the other labels.
+    return f"{label},{labels}"

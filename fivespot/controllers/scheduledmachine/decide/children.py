@@ -9,7 +9,13 @@ import msgspec
 
 from fivespot.api import duration_seconds, names
 from fivespot.contract.guard import time_label
-from fivespot.lending.child_kinds import REGISTER_TAINTS, add_kata_file
+from fivespot.lending.child_kinds import (
+    KUBEADM_CONFIG,
+    REGISTER_TAINTS,
+    REMOTE_MACHINE,
+    add_kata_file,
+    add_machine_name_label,
+)
 from fivespot.lending.cluster_api import EXCLUDE_DRAIN, EXCLUDE_VOLUMES
 from fivespot.lending.guard_marks import GuardMark, guard_bootstrap
 from fivespot.lending.kinds import SCHEDULED_MACHINES
@@ -76,22 +82,34 @@ def build_embedded(
         "metadata": _metadata(body, embedded.get("metadata"), known_hash),
         "spec": embedded["spec"],
     }
-    register = REGISTER_TAINTS.get(embedded["kind"]) if field == "bootstrapSpec" else None
+    if field == "bootstrapSpec":
+        _extend_bootstrap(built, body, kata=kata, guard=guard)
+    return built
+
+
+def _extend_bootstrap(built: dict[str, Any], body: Mapping[str, Any], *, kata: bool, guard: GuardMark | None) -> None:
+    """Add what the other fields of a ScheduledMachine need in its bootstrap object."""
+    kind, name = built["kind"], body["metadata"]["name"]
+    register = REGISTER_TAINTS.get(kind)
     if register is not None and (taints := _taints(body)):
-        built["spec"] = msgspec.json.decode(msgspec.json.encode(embedded["spec"]))
-        register(built["spec"], taints)
+        register(_editable_spec(built), taints)
         built["metadata"]["annotations"][names.ANNOTATION_TAINTS] = ""
     if register is not None and "handback" in body["spec"] and _announces(body["spec"]["handback"]):
         # B17.4: until it has its labels, the Node would pass for an ordinary one with every job that waits.
-        built["spec"] = msgspec.json.decode(msgspec.json.encode(built["spec"]))
-        register(built["spec"], [_UNINITIALIZED])
-    if kata and field == "bootstrapSpec":
-        built["spec"] = msgspec.json.decode(msgspec.json.encode(built["spec"]))
-        add_kata_file(embedded["kind"], built["spec"], body["metadata"]["name"])
-    if guard is not None and field == "bootstrapSpec":
-        built["spec"] = msgspec.json.decode(msgspec.json.encode(built["spec"]))
+        register(_editable_spec(built), [_UNINITIALIZED])
+    if kind == KUBEADM_CONFIG and body["spec"]["infrastructureSpec"]["kind"] == REMOTE_MACHINE:
+        add_machine_name_label(built["apiVersion"], _editable_spec(built), name)
+    if kata:
+        add_kata_file(kind, _editable_spec(built), name)
+    if guard is not None:
+        _editable_spec(built)
         guard_bootstrap(built, guard)
-    return built
+
+
+def _editable_spec(built: dict[str, Any]) -> Any:
+    """Replace the spec, which is JSON or belongs to the caller, by a decoded copy, and return that."""
+    built["spec"] = msgspec.json.decode(msgspec.json.encode(built["spec"]))
+    return built["spec"]
 
 
 def build_machine(

@@ -270,3 +270,48 @@ def test_a_node_that_announces_its_drain_registers_with_the_taint_that_lasts_unt
     registered = built("KubeadmConfig")["joinConfiguration"]["nodeRegistration"]["taints"]
     assert registered == [taint("lent"), *[taint(key)] * announce]
     assert built("StandInBootstrap") == {}
+
+
+NAME_LABEL = "k0smotron.io/machine-name=web-1"
+SWAP = {"name": "fail-swap-on", "value": "false"}
+
+
+def node_labels(value):
+    return {"name": "node-labels", "value": value}
+
+
+@pytest.mark.contract("B2.11")
+@pytest.mark.parametrize(
+    ("version", "written", "sent"),
+    [
+        ("v1beta2", None, [node_labels(NAME_LABEL)]),
+        ("v1beta2", [SWAP, "malformed"], [SWAP, "malformed", node_labels(NAME_LABEL)]),
+        ("v1beta2", [node_labels("a=b,c=d"), SWAP], [node_labels(f"{NAME_LABEL},a=b,c=d"), SWAP]),
+        ("v1beta2", [node_labels("")], [node_labels(NAME_LABEL)]),
+        ("v1beta2", [node_labels(f"a=b,{NAME_LABEL}")], [node_labels(f"a=b,{NAME_LABEL}")]),
+        ("v1beta2", [node_labels(0)], [node_labels(0)]),
+        ("v1beta2", {"v": "2"}, {"v": "2"}),
+        ("v1beta1", None, {"node-labels": NAME_LABEL}),
+        ("v1beta1", {"node-labels": "a=b", "v": "2"}, {"node-labels": f"{NAME_LABEL},a=b", "v": "2"}),
+    ],
+)
+def test_a_kubeadm_node_of_k0smotron_registers_with_the_name_of_its_machine(version, written, sent):
+    config = {
+        "apiVersion": f"bootstrap.cluster.x-k8s.io/{version}",
+        "kind": "KubeadmConfig",
+        "spec": {"joinConfiguration": {"nodeRegistration": {"kubeletExtraArgs": written}}},
+    }
+    body = stored(bootstrapSpec=config, infrastructureSpec=infrastructure(kind="RemoteMachine"))
+    unchanged = copy.deepcopy(body)
+    built = build_embedded(body, "bootstrapSpec")
+    assert built["spec"]["joinConfiguration"]["nodeRegistration"] == {"kubeletExtraArgs": sent}
+    assert body == unchanged
+    # The hash decides whether a Machine is up to date, so one without the label is not replaced.
+    assert template_hash(unchanged["spec"]) in built["metadata"]["annotations"].values()
+
+
+@pytest.mark.contract("B2.11")
+@pytest.mark.parametrize(("config", "host"), [("KubeadmConfig", "AWSMachine"), ("K0sWorkerConfig", "RemoteMachine")])
+def test_other_pairs_of_providers_get_no_label_with_the_machines_name(config, host):
+    body = stored(bootstrapSpec=bootstrap(kind=config), infrastructureSpec=infrastructure(kind=host))
+    assert build_embedded(body, "bootstrapSpec")["spec"] == {}

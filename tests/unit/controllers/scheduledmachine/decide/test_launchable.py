@@ -179,6 +179,7 @@ def registered(kind, given):
         "clusterName": "prod",
         "nodeTaints": TAINTS,
         "bootstrapSpec": {"apiVersion": "bootstrap.cluster.x-k8s.io/v1beta2", "kind": kind, "spec": given},
+        "infrastructureSpec": {"kind": "AWSMachine"},
     }
     body = {"metadata": {"name": "web", "namespace": "default", "uid": "u"}, "spec": spec}
     return build_embedded(body, "bootstrapSpec")["spec"]
