@@ -10,6 +10,7 @@ from __future__ import annotations
 import contextlib
 import fcntl
 import json
+import shutil
 import subprocess
 import sys
 import tempfile
@@ -202,6 +203,14 @@ def download(go: Path, module: str) -> dict[str, Any]:
     with tempfile.TemporaryDirectory(prefix="fivespot-go-") as nowhere:
         facts: dict[str, Any] = json.loads(run_go([str(go), "mod", "download", "-json", module], cwd=Path(nowhere)))
     return facts
+
+
+def copy_module(source: Path, target: Path) -> Path:
+    """Copy a module out of Go's read-only cache, so that it can be edited, and return the copy."""
+    shutil.copytree(source, target, copy_function=shutil.copyfile)
+    for folder in (target, *(path for path in target.rglob("*") if path.is_dir())):
+        folder.chmod(0o755)
+    return target
 
 
 @contextlib.contextmanager

@@ -8,7 +8,6 @@ environment variable.
 from __future__ import annotations
 
 import json
-import shutil
 import tempfile
 from dataclasses import dataclass
 from functools import partial
@@ -17,7 +16,7 @@ from typing import Any
 
 import yaml
 
-from .build import MINIMUM_GO, BuildFailed, Say, build_once, download, locked, run_go, say_to_stderr
+from .build import MINIMUM_GO, BuildFailed, Say, build_once, copy_module, download, locked, run_go, say_to_stderr
 from .gotool import find_go
 from .versions import cache_root, cluster_api_dir, cluster_api_version
 
@@ -141,11 +140,7 @@ def _build(version: str, component: Component, binary: Path, say: Say) -> None:
     go = find_go(MINIMUM_GO, say)
     binary.parent.mkdir(parents=True, exist_ok=True)
     with tempfile.TemporaryDirectory(prefix="new-", dir=cluster_api_dir(version)) as scratch:
-        source = Path(scratch) / "source"
-        # The module cache is read-only, and so would be a copy that kept its modes.
-        shutil.copytree(_source(version, say), source, copy_function=shutil.copyfile)
-        for folder in (source, *(path for path in source.rglob("*") if path.is_dir())):
-            folder.chmod(0o755)
+        source = copy_module(_source(version, say), Path(scratch) / "source")
         main = _folder(source, component) / "main.go"
         main.write_text(add_webhook_host(main.read_text()))
         _replace_api(go, source, version)

@@ -119,8 +119,9 @@ def _set_up(root: Path, programs: Path) -> None:
     commands = root / "usr/local/bin"
     # The checkout's owner and modes must not reach folders such as /etc.
     run_program("cp", "--recursive", "--no-preserve=all", f"{_FILES}/system/.", root)
-    for name in ("kubelet", "kubeadm"):
+    for name in ("kubelet", "kubeadm", "kube-proxy", "flanneld"):
         shutil.copy(programs / "bin" / name, commands)
+    shutil.copytree(root / "usr/lib/cni", root / "opt/cni/bin")
     shutil.copy(programs / "image.tar", root / "opt")
     shutil.copy(_FILES / "probe.py", commands)
     run_program("gcc", "-O1", "-static", "-o", commands / "work", _FILES / "work.c")
@@ -129,6 +130,7 @@ def _set_up(root: Path, programs: Path) -> None:
     (root / "etc/resolv.conf").write_text("")
     run_program("chroot", root, "useradd", "--create-home", "owner")
     run_program("chroot", root, "systemctl", "enable", *_ENABLED)
+    run_program("chroot", root, "systemctl", "disable", "docker.service", "docker.socket")
     run_program("chroot", root, "systemctl", "mask", *_MASKED)
 
 

@@ -15,6 +15,7 @@ from typing import Self
 
 from controlplane import free_ports
 from controlplane.process import Child, Watchdog
+from testhosts.lan import API_PORT, ROUTER, Lan
 from testhosts.network import LOOPBACK
 from testhosts.programs import run_program
 from testhosts.ssh import ssh_command
@@ -37,7 +38,7 @@ _KERNEL_ARGUMENTS = (
 )
 _NETWORK = "10.77.0.0/24"
 _ADDRESS = "10.77.0.15"
-_API_SERVER = "10.77.0.100:6443"
+_API_SERVER = f"{ROUTER}:{API_PORT}"
 _SNAPSHOT = "saved"
 _PATIENCE = 900
 """Real seconds for a boot or a script. Only a hang reaches it."""
@@ -55,14 +56,28 @@ class Guest:
     Args:
         key: the private key with which root logs in; the public one lies beside it.
         api_port: the API server's port on this machine's loopback, and on the guest's.
+        lan: connects it to test hosts too. Such a guest cannot be cut off.
     """
 
+    address = _ADDRESS
+
     def __init__(
-        self, name: str, image: GuestImage, *, key: Path, api_port: int, folder: Path, watchdog: Watchdog
+        self,
+        name: str,
+        image: GuestImage,
+        *,
+        key: Path,
+        api_port: int,
+        folder: Path,
+        watchdog: Watchdog,
+        lan: Lan | None = None,
     ) -> None:
         self.name = name
         self.folder = folder
-        [self.ssh_port] = free_ports(1)
+        self._lan = lan
+        if lan:
+            lan.add_tap(name)
+        self.ssh_port = lan.forward(_ADDRESS, 22) if lan else free_ports(1)[0]
         self._image, self._key, self._api_port, self._watchdog = image, key, api_port, watchdog
         self._disk = folder / "disk.qcow2"
         self._monitor = folder / "monitor"
@@ -124,6 +139,7 @@ class Guest:
         public_key = self._key.with_suffix(".pub").read_text().split()[1]
         for_init = f"host_name={self.name} ssh_key={public_key} api_port={self._api_port}"
         command = [
+            *(self._lan.enter if self._lan else ()),
             QEMU,
             *_HARDWARE,
             *("-kernel", str(self._image.kernel), "-initrd", str(self._image.initrd)),
@@ -138,6 +154,8 @@ class Guest:
         self._await_login(self._qemu)
 
     def _network(self, *, connected: bool) -> str:
+        if self._lan:
+            return f"tap,model=virtio-net-pci,ifname={self.name},script=no,downscript=no"
         options = ["user", "model=virtio-net-pci", "restrict=on", "ipv6=off", f"net={_NETWORK}"]
         options.append(f"hostfwd=tcp:{LOOPBACK}:{self.ssh_port}-{_ADDRESS}:22")
         if connected:

@@ -33,7 +33,6 @@ data:
     enforceNodeAllocatable: [none]
     failSwapOn: false
     oomScoreAdj: 0
-    makeIPTablesUtilChains: false
     localStorageCapacityIsolation: false
     resolvConf: ""
     # Keep the one image, and evict nothing because of the machine's load.

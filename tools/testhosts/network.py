@@ -37,10 +37,10 @@ def socket_in(namespace: Path) -> socket.socket:
         return pool.submit(make).result()
 
 
-def connected(sock: socket.socket, port: int) -> socket.socket:
-    """Connect a socket to a port on the loopback of its namespace; close it if that fails."""
+def connected(sock: socket.socket, port: int, address: str = LOOPBACK) -> socket.socket:
+    """Connect a socket to a port, by default on the loopback of its namespace; close it if that fails."""
     try:
-        sock.connect((LOOPBACK, port))
+        sock.connect((address, port))
     except OSError:
         sock.close()
         raise

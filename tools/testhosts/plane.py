@@ -12,6 +12,9 @@ from controlplane.crds import Crd
 from controlplane.process import Watchdog
 from controlplane.server import CLUSTER_API_CONTROLLERS
 
+POD_NETWORK = "10.244.0.0/16"
+"""Each new Node gets the next range of it."""
+
 _CONTROLLERS = (
     *CLUSTER_API_CONTROLLERS,
     "bootstrap-signer-controller",
@@ -26,6 +29,8 @@ _CONTROLLERS = (
     "replicaset-controller",
     "job-controller",
     "ttl-after-finished-controller",
+    "node-ipam-controller",
+    "endpointslice-controller",
 )
 _KUBEADM_ACCOUNT = {"namespace": "capi-kubeadm", "name": "bootstrap-manager"}
 _JOINING = ("--enable-bootstrap-token-auth", "--authorization-mode=Node", "--enable-admission-plugins=NodeRestriction")
@@ -61,6 +66,8 @@ class JoinableControlPlane(ControlPlane):
             f"--root-ca-file={self.ca_file}",
             f"--cluster-signing-cert-file={self.ca_file}",
             f"--cluster-signing-key-file={self.credentials.ca_key_file}",
+            "--allocate-node-cidrs",
+            f"--cluster-cidr={POD_NETWORK}",
         ]
         kubeconfig = self.user_kubeconfig(self.folder / "scheduler.kubeconfig", "system:kube-scheduler")
         flags = [f"--kubeconfig={kubeconfig}", "--leader-elect=false", "--secure-port=0"]

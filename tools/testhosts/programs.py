@@ -20,8 +20,10 @@ from controlplane.build import Say, build_once, build_scheduler, say_to_stderr
 from controlplane.clusterapi import KUBEADM, cluster_api_manifests, replaces_api
 from controlplane.versions import cache_root
 
+from .flanneld import FLANNEL, build_flanneld
+
 KUBELET = "1.34.3"
-"""The release of kubelet and kubeadm: the newest of conda-forge, which saves minutes of compiling."""
+"""The release of kubelet, kubeadm and kube-proxy: the newest of conda-forge, which saves minutes of compiling."""
 NODE_JS = "24"
 """A release of Node.js that gives its main thread another name than the program's."""
 IMAGE = "localhost/busybox:test"
@@ -31,8 +33,9 @@ UNSHARE = ("unshare", "--net", "--mount", "--pid", "--uts", "--ipc", "--fork", "
 _PACKAGES = {
     "busybox-static": ("bin/busybox",),
     "containerd": ("bin/containerd", "bin/containerd-shim-runc-v2", "bin/ctr"),
-    "containernetworking-plugins": ("cni/bridge", "cni/host-local", "cni/loopback"),
+    "containernetworking-plugins": ("cni/bridge", "cni/host-local", "cni/loopback", "cni/portmap"),
     "curl": ("bin/curl",),
+    "iptables": ("bin/xtables-legacy-multi", "bin/xtables-nft-multi"),
     "libfaketime": (),
     "mawk": ("bin/mawk",),
     "nftables": ("bin/nft",),
@@ -43,7 +46,8 @@ _PACKAGES = {
     "systemd": ("systemd/systemd", "systemd/systemctl"),
 }
 """Debian's packages, and where in the cache the programs go that are taken from each."""
-_LIBRARIES = ("lib*.so.*", "systemd/lib*.so", "faketime/lib*.so.*")
+_LIBRARIES = ("lib*.so.*", "systemd/lib*.so", "faketime/lib*.so.*", "xtables/lib*.so")
+_KUBERNETES_PROGRAMS = ("kubelet", "kubeadm", "kube-proxy")
 _APPLETS = ("cat", "echo", "hostname", "ls", "ps", "sh", "sleep")
 _KUBELET_SKEW = 3
 """The number of minor releases by which a kubelet may be older than the API server."""
@@ -85,7 +89,8 @@ def host_programs(say: Say = say_to_stderr) -> Path:
     """Return the folder with ``bin``, ``lib``, ``cni``, ``systemd`` and ``image.tar``, filling it if necessary."""
     what = f"the programs of test hosts from Debian's packages and conda-forge (kubelet {KUBELET})"
     image = _installed()
-    return build_once(image, what, "half a minute", partial(_install, image), lock="hosts", say=say).parent
+    install = partial(_install, image, build_flanneld(say))
+    return build_once(image, what, "half a minute", install, lock="hosts", say=say).parent
 
 
 def node_js(say: Say = say_to_stderr) -> Path:
@@ -106,11 +111,11 @@ def node_js(say: Say = say_to_stderr) -> Path:
 
 def _installed() -> Path:
     """Return the file that is written last. Another choice of programs gets another folder."""
-    choice = hashlib.sha256(repr((_PACKAGES, _APPLETS, IMAGE)).encode()).hexdigest()[:8]
+    choice = hashlib.sha256(repr((_PACKAGES, _KUBERNETES_PROGRAMS, FLANNEL, _APPLETS, IMAGE)).encode()).hexdigest()[:8]
     return cache_root() / f"hosts-{KUBELET}-{choice}" / "image.tar"
 
 
-def _install(image: Path) -> None:
+def _install(image: Path, flanneld: Path) -> None:
     target = image.parent
     with tempfile.TemporaryDirectory(prefix="new-", dir=target) as name:
         scratch = Path(name)
@@ -118,7 +123,8 @@ def _install(image: Path) -> None:
         run_program(
             "micromamba", "create", "--yes", "--prefix", conda, "--channel", "conda-forge", f"kubernetes-node={KUBELET}"
         )
-        wanted = {f"bin/{name}": conda / "bin" / name for name in ("kubelet", "kubeadm")}
+        wanted = {f"bin/{name}": conda / "bin" / name for name in _KUBERNETES_PROGRAMS}
+        wanted["bin/flanneld"] = flanneld
         wanted |= {path: _find(debian, Path(path).name) for paths in _PACKAGES.values() for path in paths}
         # From release 255 on, systemd starts services through this program.
         wanted |= {f"systemd/{file.name}": file for file in debian.glob("usr/lib/systemd/systemd-executor")}

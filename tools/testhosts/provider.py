@@ -6,8 +6,9 @@ It has the kinds and the habits of k0smotron, so that the manual's manifests run
   during deletion, so the finalizer stays.
 - Of a failed command it reports the exit status, logs standard output, and discards standard error.
 - It cleans up a host that is not of k0s only if it is told how. A clean-up that fails is only logged.
+- It gives the Node its provider ID after the join; see ``provider_id.py``.
 
-It differs in logging in as root, and in leaving the Node's provider ID to the host's kubelet.
+It differs in logging in as root.
 """
 
 from __future__ import annotations
@@ -44,15 +45,15 @@ from fivespot.runtime import (
 )
 from fivespot.runtime.crd import CrdVersion, crd, preserve_unknown_fields
 
-from . import k0s
+from . import k0s, provider_id
 from .host import Distribution
+from .provider_id import MACHINES
 from .ssh import ssh_command
 
 REMOTE_MACHINES = Resource("infrastructure.cluster.x-k8s.io", "v1beta2", "remotemachines", "RemoteMachine")
 REMOTE_CLUSTERS = Resource(REMOTE_MACHINES.group, "v1beta2", "remoteclusters", "RemoteCluster")
 FINALIZER = f"{REMOTE_MACHINES.qualified}/clean-up"
 
-_MACHINES = Resource("cluster.x-k8s.io", "v1beta2", "machines", "Machine")
 _SECRETS = Resource("", "v1", "secrets", "Secret")
 _PROVISIONED = {"initialization": {"provisioned": True}}
 _SSH_FAILED = 255
@@ -170,7 +171,7 @@ class RemoteMachineReconciler:
     def __init__(self, context: ManagerContext, run_script: RunScript) -> None:
         self._client, self._run = context.client, run_script
         self.objects = context.cache.informer(REMOTE_MACHINES)
-        self.machines = context.cache.informer(_MACHINES)
+        self.machines = context.cache.informer(MACHINES)
 
     async def reconcile(self, key: Key) -> Result:
         obj = self.objects.get(key)
@@ -195,17 +196,18 @@ class RemoteMachineReconciler:
 
     async def _join(self, obj: Object, run_script: Callable[[str], Awaitable[str]], cloud_config: str) -> None:
         try:
-            output = await run_script(f"{script_of(cloud_config)}\nuname -n")
+            await run_script(script_of(cloud_config))
         except ScriptFailed as error:
             failure = {"failureMessage": f"failed to provision RemoteMachine: {error}"}
             await self._client.patch_status(REMOTE_MACHINES, obj, {"deprecated": {"v1beta1": failure}})
             raise
+        spec = obj.read(RemoteMachine).spec
         # Without a resourceVersion: a conflict would run `kubeadm join` a second time.
-        patch = merge_patch({"spec": {"providerID": f"ssh://{output.split()[-1]}"}})
+        patch = merge_patch({"spec": {"providerID": f"remote-machine://{spec.address}:{spec.port}"}})
         await self._client.patch(REMOTE_MACHINES, obj.key, patch)
 
     def _bootstrap_of_machine(self, obj: Object) -> dict[str, Any]:
-        owner = next((owner for owner in obj.head.owners if owner.kind == _MACHINES.kind), None)
+        owner = next((owner for owner in obj.head.owners if owner.kind == MACHINES.kind), None)
         machine = self.machines.get(Key(obj.key.namespace, owner.name)) if owner else None
         return dict(machine.decode()["spec"]["bootstrap"]) if machine else {}
 
@@ -267,6 +269,7 @@ def main() -> None:
     def add_controllers(manager: Manager) -> None:
         manager.add(partial(build, partial(over_ssh, given.programs)))
         manager.add(_build_clusters)
+        manager.add(provider_id.build)
         manager.add(k0s.build)
 
     run(add_controllers, name="ssh-provider", kubeconfig=given.kubeconfig, log_format="text")
