@@ -4,12 +4,17 @@
 EARLIER_LENDING_WAIT=50
 CONTACT_WAIT=180
 
+# A join runs in no unit, so its output does not reach the journal by itself.
+# k0smotron logs standard output, and discards standard error.
+log_join() {
+    printf 'fivespot-host: %s\n' "$1"
+    timeout 3 logger -t fivespot-host "$1" 2>/dev/null
+}
+
 # refuse STATUS REASON
 # Each cause has its own exit status, because a provider may pass on nothing else. The manager translates it.
-# k0smotron logs standard output, and discards standard error.
 refuse() {
-    printf 'fivespot-host: this server does not join: %s\n' "$2"
-    timeout 3 logger -t fivespot-host "this server does not join: $2" 2>/dev/null
+    log_join "this server does not join: $2"
     exit "$1"
 }
 
@@ -33,6 +38,8 @@ clear_earlier_lending() {
         end_lending removed
         # A reset can harm the owner's network namespaces, so it is run only on a leftover that is proven to be ours.
         if kubelet_is_ours; then reset_leftover; fi
+        report=$(clear_network 2>&1)
+        printf '%s\n' "$report" | sed 's/^fivespot-host: //; /./!d' | while read -r line; do log_join "$line"; done
     fi
     # The delivery is still needed to arm the guard.
     trap - EXIT
@@ -116,16 +123,9 @@ check_nothing_foreign() {
     none_running shim container ||
         refuse 176 "containers that are not of a lending run in the Pods' cgroup, or in the namespace k8s.io of $SOCKET"
     [ ! -e "$UNIT_DIR/k0scontroller.service" ] || refuse 177 "it is a k0s controller"
-    # A kubelet that is installed but not set up starts every few seconds, and fails at once.
-    for _ in 1 2 3 4 5 6 7 8 9 10; do
-        none_running kubelet foreign && ! kubelet_port_is_taken && return
-        sleep 1
-    done
-    refuse 178 "a kubelet that is not of a lending is running, has left Pods, or listens on port 10250"
+    await_end_of kubelet foreign ||
+        refuse 178 "a kubelet that is not of a lending is running, has left Pods, or listens on port 10250"
 }
-
-# 280A is that port, and 0A the state LISTEN.
-kubelet_port_is_taken() { grep -qs ':280A [0:]* 0A ' "$ROOT/proc/net/tcp" "$ROOT/proc/net/tcp6"; }
 
 remove_drop_ins() {
     for folder in "$UNIT_DIR/kubelet.service.d" "$UNIT_DIR/k0sworker.service.d"; do

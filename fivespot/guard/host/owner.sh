@@ -67,9 +67,12 @@ show_leftovers() {
     [ -z "$volumes" ] || printf 'These volumes were in use, and hold memory until you unmount them:\n%s\n' "$volumes"
     if kubelet_is_ours 2>/dev/null; then
         echo "The provider's reset has not come yet. The cluster's credentials and network rules are still here,"
-        echo "and a rule can hide one of your ports. To reset the server yourself, run: sudo $(reset_command)"
+        echo "and a rule can hide one of your ports or a LoadBalancer address. The guard removes the rules within a"
+        echo "minute of the reset. To reset the server yourself, run: sudo $(reset_command)"
     elif has_join_files && ! is_root; then
         echo "The provider's reset may not have come yet. To find out, run: sudo $COMMAND_LINK status"
+    elif recall network-left; then
+        echo "A part of the cluster's network may stay until the next boot. To see why: journalctl -u fivespot-guard"
     fi
 }
 
@@ -94,6 +97,11 @@ uninstall() {
             # The clean-up has not come. Without the guard, this kubelet would join again at the next boot.
             systemctl --quiet disable --now "$UNIT" || fail "$UNIT cannot be disabled"
             say "disabled $UNIT, which the last lending has left; before the next join, run: sudo $(reset_command)"
+            say "the cluster's interfaces and network rules stay until the next boot"
+        elif ask_systemd --quiet is-active fivespot-guard.service; then
+            # The service has not noticed the reset yet.
+            systemctl stop fivespot-guard.service
+            clear_network
         fi
         rm -f "$MARK"
     fi

@@ -117,3 +117,16 @@ is_listed() {
 
 # If the processes cannot be listed, this fails too: nothing is confirmed unseen.
 none_running() { list_processes && ! is_listed "$@"; }
+
+# await_end_of ROLE...: fail if such a process keeps running, or if the kubelet's port stays taken.
+# A kubelet that is installed but not set up starts every few seconds, and fails at once.
+await_end_of() {
+    for _ in 1 2 3 4 5 6 7 8 9 10; do
+        none_running "$@" && ! kubelet_port_is_taken && return
+        sleep 1
+    done
+    return 1
+}
+
+# 280A is the port 10250, and 0A the state LISTEN.
+kubelet_port_is_taken() { grep -qs ':280A [0:]* 0A ' "$ROOT/proc/net/tcp" "$ROOT/proc/net/tcp6"; }

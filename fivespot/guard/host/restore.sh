@@ -1,8 +1,9 @@
 # What the owner gets back once the Pods are gone: their memory, and the kernel's settings.
 
-# All that a kubelet sets when it starts, with its values.
+ROUTE_LOCALNET=net/ipv4/conf/all/route_localnet
+# All that a kubelet sets when it starts, with its values. The last one is kube-proxy's.
 KUBELET_SETTINGS="kernel/panic=10 kernel/panic_on_oops=1 vm/overcommit_memory=1 vm/panic_on_oom=0
-    kernel/keys/root_maxkeys=1000000 kernel/keys/root_maxbytes=25000000"
+    kernel/keys/root_maxkeys=1000000 kernel/keys/root_maxbytes=25000000 $ROUTE_LOCALNET=1"
 UNMOUNT_LIMIT=5
 
 # Set $current from a file in /proc/sys. The `read` of dash would get only its first digit.

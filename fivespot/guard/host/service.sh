@@ -1,4 +1,5 @@
 # The service: it waits for the end of the lending, frees the server, and repeats the receipt until the Node is gone.
+# After the reset it clears the cluster's network.
 
 # All in seconds.
 SLOW_POLL=31
@@ -9,6 +10,8 @@ FAST_PERIOD=900
 FIRST_ANSWER_WAIT=45
 # After this a join is given up, so that a kubelet which somebody sets up later is not taken for its result.
 JOIN_LIMIT=1800
+# For a reset that has begun to remove files.
+RESET_WAIT=120
 
 serve() {
     need_root
@@ -20,7 +23,12 @@ serve() {
     end_lending "$cause"
     # For a request that is still under way.
     wait
+    # After the reset and a boot, all of the network is the owner's.
+    recall kubelet-released || kubelet_is_ours || return 0
     repeat_receipt
+    await_reset
+    clear_network
+    return 0
 }
 
 await_end() {
@@ -193,3 +201,12 @@ repeat_receipt() {
 }
 
 node_has_gone() { [ "$answer" = gone ] || { [ "$answer" = 200 ] && ! is_our_node; }; }
+
+# If the provider misses the reset, the owner may run it hours later.
+await_reset() {
+    while kubelet_is_ours; do sleep "$FAST_POLL"; done
+    # The mark can go before the other files.
+    read_uptime
+    give_up_at=$((uptime + RESET_WAIT))
+    while has_join_files && read_uptime && [ "$uptime" -lt "$give_up_at" ]; do sleep "$FAST_POLL"; done
+}

@@ -12,6 +12,7 @@
 #   vacated       when the last process of the cluster was gone
 #   left-behind   fingerprints of the files of the join at that moment
 #   taken-back    the window in which the owner took the server back
+#   network-left  a part of the cluster's network could not be removed
 #   before-*      the kernel's settings before the kubelet started
 
 PROGRAM_DIR=$ROOT/usr/local/lib/fivespot-host

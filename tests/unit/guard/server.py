@@ -21,6 +21,7 @@ EVENING = int(datetime(2027, 3, 9, 19, tzinfo=UTC).timestamp())
 HOUR = 3600
 GUARD = "fivespot-guard.service"
 K3S_SOCKET = "/run/k3s/containerd/containerd.sock"
+SUBNET_FILE = "/run/flannel/subnet.env"
 _FIRST_PID = 5_000_000
 """Above what Linux can give out. Even a signal that got past the stand-in for kill would reach nobody."""
 
@@ -106,6 +107,13 @@ class Server:
     @property
     def guard_runs(self) -> bool:
         return self._service is not None and self._service.poll() is None
+
+    @property
+    def journal(self) -> str:
+        return (self.root / "journal").read_text()
+
+    def has(self, path: str) -> bool:
+        return (self.root / path.lstrip("/")).exists()
 
     def write(self, path: str, text: str = "") -> None:
         file = self.root / path.lstrip("/")

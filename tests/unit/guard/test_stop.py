@@ -36,6 +36,12 @@ def assert_stops_at(server: Server, cluster: set[int], time: int) -> None:
     assert not cluster & server.processes.keys()
 
 
+def assert_asks_no_more(server: Server) -> None:
+    requests = len(server.api.request_times)
+    server.wait(POLL)
+    assert len(server.api.request_times) == requests
+
+
 @pytest.mark.contract("B19.4", "B19.5", "B19.7")
 @pytest.mark.parametrize("server", [K0S, KUBEADM], indirect=True, ids=["k0s", "kubeadm"])
 def test_at_its_time_it_stops_all_of_the_cluster_and_nothing_of_the_owner(server: Server) -> None:
@@ -229,7 +235,7 @@ def test_a_lending_ends_when_the_server_is_removed_without_a_word(server: Server
         server.reset()
     server.wait(POLL + STOPPING)
     assert not server.processes
-    assert not server.guard_runs
+    assert_asks_no_more(server)
 
 
 @pytest.mark.contract("B19.7")
@@ -243,7 +249,7 @@ def test_the_receipt_is_repeated_until_the_node_is_gone(server: Server) -> None:
     assert server.api.receipt == receipt is not None
     server.api.node = None
     server.wait(FAST_POLL.seconds)
-    assert not server.guard_runs
+    assert_asks_no_more(server)
 
 
 @pytest.mark.contract("B19.7")
@@ -253,7 +259,7 @@ def test_another_server_with_the_same_node_name_gets_no_receipt(server: Server) 
     server.wait(POLL + STOPPING)
     assert not server.processes
     assert server.api.receipt is None
-    assert not server.guard_runs
+    assert_asks_no_more(server)
 
 
 @pytest.mark.contract("B19.4")

@@ -2,25 +2,22 @@
 
 from __future__ import annotations
 
-import json
-from pathlib import Path
-
 import pytest
 
-from .server import EVENING, HOUR, K0S, Server
+from support.releases import GUARDED_RELEASES, guard_files
+
+from .server import EVENING, HOUR, K0S, SUBNET_FILE, Server
 
 pytestmark = [pytest.mark.contract("B19.8"), pytest.mark.parametrize("server", [K0S], indirect=True)]
 
-STORED = sorted(Path(__file__).parents[2].glob("releases/*/guarded.json"))
 NEXT_NIGHT = {"lending": "b2", "window": EVENING + 24 * HOUR}
 
 
-@pytest.fixture(params=STORED, ids=lambda path: path.parent.name)
+@pytest.fixture(params=GUARDED_RELEASES)
 def cluster(request: pytest.FixtureRequest, server: Server) -> set[int]:
     """The processes of a lending under the earlier guard."""
-    objects = json.loads(request.param.read_text())
-    for file in objects["K0sWorkerConfig stored/lent"]["spec"]["files"]:
-        server.write(file["path"], file["content"])
+    for name, content in guard_files(request.param).items():
+        server.write(f"/run/fivespot-delivery/{name}", content)
     arm = f"sh /run/fivespot-delivery/fivespot-host arm k0s a1 {EVENING} {EVENING + 90}"
     assert server.run(f"{arm} && join-cluster && sh /usr/local/lib/fivespot-host/fivespot-host verify a1").code == 0
     return {server.kubelet, *server.start_container()}
@@ -39,3 +36,13 @@ def test_its_leftover_is_reset_by_the_next_join(server: Server) -> None:
     server.command("take-back")
     assert server.lend(**NEXT_NIGHT) == server.processes.keys()
     assert server.resets == 1
+
+
+@pytest.mark.contract("B19.12")
+@pytest.mark.usefixtures("cluster")
+def test_the_network_that_it_leaves_after_a_reset_is_cleared_by_the_next_join(server: Server) -> None:
+    server.write(SUBNET_FILE)
+    server.command("take-back")
+    server.reset()
+    server.lend(**NEXT_NIGHT)
+    assert not server.has(SUBNET_FILE)
