@@ -43,6 +43,12 @@ spec:
       port: 22
       user: admin
       useSudo: true
-      cleanUpCommands: [systemctl stop k0sworker, /usr/local/bin/k0s reset]  # sudo may not search that folder
+      cleanUpCommands:
+        - systemctl stop k0sworker
+        - /usr/local/bin/k0s reset  # sudo may not search that folder
+        - iptables -w -t nat -F KUBE-SERVICES  # the reset leaves kube-proxy's rules
+        - iptables -w -F KUBE-SERVICES
+        - iptables -w -F KUBE-EXTERNAL-SERVICES
+        - iptables -w -F KUBE-PROXY-FIREWALL
       sshKeyRef:
         name: desk-1-ssh

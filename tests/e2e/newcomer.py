@@ -1,6 +1,7 @@
 """Somebody who has a kubeadm cluster without a Cluster object, and follows the manual in a terminal."""
 
 import json
+import re
 import shutil
 from contextlib import contextmanager
 from datetime import UTC, datetime, timedelta
@@ -8,12 +9,13 @@ from zoneinfo import ZoneInfo
 
 from e2e.real_hosts import logs_kept, until
 from harness import FLEET_ACCOUNT, SYSTEM_NAMESPACE, ManagerProcess
-from support.doc_pages import Walkthrough, read_page
+from support.doc_pages import Walkthrough, manifests_of, read_page
 from support.transcript import DOCS, shell, shell_environment
 from testhosts import HostCluster
 from testhosts.programs import IMAGE
 
 GUIDE = DOCS / "guides/existing-cluster.md"
+RECIPE = DOCS / "guides/other-distributions.md"
 NAMESPACE = "lending"
 INDENT = "\n" + 14 * " "
 KUBELET_FLAGS = f"{INDENT}kubeletExtraArgs:"
@@ -26,18 +28,28 @@ def zone_with_office_hours():
     return next(zone for zone in zones if 8 <= datetime.now(ZoneInfo(zone)).hour <= 16)
 
 
+def block_with(words, page):
+    [block] = [each for each in re.findall(r"```\w+\n(.*?)```", page.read_text(), re.DOTALL) if words in each]
+    return block
+
+
 class Newcomer:
-    """The first test host is their `lab-1`."""
+    """They lend ``host``, at first the first test host, and write ``name`` where the manual has `lab-1`."""
 
     def __init__(self, cluster, home):
         self.cluster, self.api, self.home, self.host = cluster, cluster.plane.api, home, cluster.hosts[0]
         self.environment = shell_environment(home, cluster.plane.binaries.kubectl, cluster.admin_conf)
         shutil.copy(cluster.ssh_key, home / "lab-key")
-        self.own_values = {
-            "lab-1": self.host.name,
+        self.name = self.host.name
+        self._zone = zone_with_office_hours()
+
+    @property
+    def own_values(self):
+        return {
+            "lab-1": self.name,
             "address: 192.0.2.41": f"address: 127.0.0.1, port: {self.host.ssh_port}",
             "busybox:1.37": IMAGE,
-            "Europe/Berlin": zone_with_office_hours(),
+            "Europe/Berlin": self._zone,
             # This check looks at the kernel of the machine that runs the tests.
             KUBELET_FLAGS: f"{INDENT}ignorePreflightErrors: [SystemVerification]{KUBELET_FLAGS}",
         }
@@ -60,6 +72,16 @@ class Newcomer:
             Walkthrough(files, [own]).run(self.home, self.environment, 320)
         return sum(len(step.script.splitlines()) for step in steps)
 
+    def follow_other_distributions(self):
+        """Lend a host that has been joined by hand."""
+        settings = block_with("registerWithTaints", RECIPE)
+        self.host.run(f"echo '{settings}' >>/var/lib/kubelet/config.yaml")
+        self.host.run(block_with("systemctl disable", RECIPE))
+        clean_up = manifests_of(RECIPE)[-1]["spec"]["template"]["spec"]["infrastructureSpec"]["spec"]["cleanUpCommands"]
+        self.host.run("\n".join(f"{command} || true" for command in clean_up))
+        self.follow("2.", RECIPE)
+        self.follow("3.", RECIPE)
+
     def run(self, script):
         done = shell(f"set -o pipefail\n{script}", self.environment)
         assert done.returncode == 0, f"{script}\n{done.stdout}"
@@ -81,9 +103,11 @@ class Newcomer:
     def wait_until_closed(self):
         until(lambda: self.condition("Scheduled")["reason"] == "ScheduleInactive", what="the schedule has closed")
 
+    def status(self):
+        return self.api.get("5spot.finos.org/v1beta1", "ScheduledMachine", self.name, NAMESPACE)["status"]
+
     def condition(self, type_):
-        status = self.api.get("5spot.finos.org/v1beta1", "ScheduledMachine", self.host.name, NAMESPACE)["status"]
-        return {each["type"]: each for each in status["conditions"]}[type_]
+        return {each["type"]: each for each in self.status()["conditions"]}[type_]
 
     def nodes(self):
         return {node["metadata"]["name"]: node for node in self.api.list("v1", "Node")}

@@ -7,19 +7,12 @@ import pytest
 import yaml
 
 from controlplane import select
-from e2e.newcomer import newcomer
+from e2e.newcomer import block_with, newcomer
 from e2e.real_hosts import until
 from support.transcript import DOCS
 from testhosts.tenants import JOB, list_processes, stubborn_pods
 
 pytestmark = [pytest.mark.server, pytest.mark.slow, pytest.mark.usefixtures("hosts_available")]
-
-RECIPE = DOCS / "guides/other-distributions.md"
-
-
-def block_with(words, page):
-    [block] = [each for each in re.findall(r"```\w+\n(.*?)```", page.read_text(), re.DOTALL) if words in each]
-    return block
 
 
 def evicted_pods(user):
@@ -70,7 +63,10 @@ def test_the_guide_lends_a_server_twice_and_its_undoing_spares_the_other_node(tm
         user.wait_until_connected()
         commands += user.follow("4.")
         for night in (1, 2):
-            assert commands + user.follow("5.") <= 8
+            if night == 1:
+                assert commands + user.follow("5.") <= 8
+            else:
+                user.follow("7.")
             assert is_tainted(user.nodes()[lent.name])
             assert ("example.com/gpu" in user.nodes()[lent.name]["metadata"]["labels"]) == (night == 2)
             wait_for_stubborn_pod(lent)
@@ -84,7 +80,7 @@ def test_the_guide_lends_a_server_twice_and_its_undoing_spares_the_other_node(tm
             user.wait_until_closed()
             label_the_host(user)
 
-        user.follow("7.")
+        user.follow("8.")
         lent.run("fivespot-host uninstall")
         assert own_node() == before
         left = user.run("kubectl get crd,clusterrole,clusterrolebinding,secret,remotecluster,cluster -o name")
@@ -96,11 +92,7 @@ def test_a_server_that_was_joined_by_hand_is_lent_twice_and_keeps_no_container(t
         host = user.host
         user.follow("3.")
         user.cluster.join_by_hand(host)
-        settings = block_with("registerWithTaints", RECIPE)
-        host.run(f"echo '{settings}' >>/var/lib/kubelet/config.yaml")
-        host.run(block_with("systemctl disable", RECIPE))
-        user.follow("2.", RECIPE)
-        user.follow("3.", RECIPE)
+        user.follow_other_distributions()
         user.api.create(stubborn_pods())
         for _night in (1, 2):
             user.follow("5.")

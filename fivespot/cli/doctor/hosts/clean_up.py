@@ -90,7 +90,10 @@ def _report_clean_up(host: Host, edited: str, change: object, result: CheckResul
         advice = "Add commands that stop the agent and end its containers, as in docs/guides/other-distributions.md:"
         action = f"edit {edited}"
     if not host.guarded:
-        advice = f"Clean up by hand each server that has been lent this way, once it is back. {advice}"
+        advice = (
+            "Clean up by hand each server that has been lent this way, once it is back. Without the guard, the Pod "
+            f"network needs further commands, which docs/reference/cluster-api.md lists. {advice}"
+        )
     report(
         "NoCleanUp", problem, advice, f"kubectl -n {key.namespace} {action}", cause=Cause((key.namespace, edited), key)
     )
