@@ -30,6 +30,7 @@ from .comparison.proof import comparison
 from .controller_runtime import controller_runtime
 from .freezes import freezes
 from .fuzz.proof import fuzz
+from .guest.docker import docker
 from .guest.proof import guest
 from .hosts import hosts
 from .install import DEPLOYED, IMAGE, INSTALL, PACKAGE, UPGRADE
@@ -199,6 +200,14 @@ PROOFS = (
         "with full memory, without free process ids, with a silent NFS mount and with dead shims. After a power cut no "
         "Pod starts again.",
         guest,
+        1200.0,
+    ),
+    Proof(
+        "docker",
+        "On Debian with Docker, Flannel and kube-proxy, Jobs reach a Service on another node each night. By day the "
+        "owner and their container reach a LoadBalancer address, and their ports, rules, routes and bridges are as "
+        "before.",
+        docker,
         1200.0,
     ),
     OLDEST,

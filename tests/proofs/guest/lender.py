@@ -34,7 +34,7 @@ _KUBELET_DEFAULTS = {
     "cgroupDriver": "systemd",
 }
 _FLEET = ("--controllers=scheduledcapacity,scheduledmachineset", "--require-admission-policy")
-_PATIENCE = 900
+PATIENCE = 900
 
 
 class Lender:
@@ -96,7 +96,7 @@ class Lender:
 
     def until(self, check: Callable[[], object], what: str) -> float:
         """Wait for something in the cluster, and return the Unix time at which it was seen."""
-        eventually(check, _PATIENCE, what=what, poll=1)
+        eventually(check, PATIENCE, what=what, poll=1)
         return time.time()
 
     def copy_logs(self, folder: Path) -> None:
@@ -113,14 +113,19 @@ class Lender:
         self.api.patch_status("v1", "PersistentVolumeClaim", name, NAMESPACE, bound)
 
 
+def use_kubelet_defaults(cluster: HostCluster) -> None:
+    """Give the kubelets that join from now on the defaults of kubeadm, instead of the settings of the test hosts."""
+    settings = {"data": {"kubelet": yaml.safe_dump(_KUBELET_DEFAULTS)}}
+    cluster.plane.api.patch("v1", "ConfigMap", "kubelet-config", "kube-system", settings)
+
+
 @contextmanager
 def lender() -> Iterator[Lender]:
-    """Start a cluster whose kubelets get the defaults of kubeadm, instead of the settings of the test hosts."""
+    """Start a cluster for the guest, with both managers."""
     with (
         HostCluster(0) as cluster,
         cluster.manager(token_seconds=7200) as manager,
         ManagerProcess(cluster.plane, *_FLEET, account=FLEET_ACCOUNT, environment={"POD_NAMESPACE": SYSTEM_NAMESPACE}),
     ):
-        settings = {"data": {"kubelet": yaml.safe_dump(_KUBELET_DEFAULTS)}}
-        cluster.plane.api.patch("v1", "ConfigMap", "kubelet-config", "kube-system", settings)
+        use_kubelet_defaults(cluster)
         yield Lender(cluster, manager)

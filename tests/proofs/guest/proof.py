@@ -6,19 +6,18 @@ import shutil
 import time
 from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
-from contextlib import suppress
 from functools import partial
-from pathlib import Path
 from urllib.parse import urlsplit
 
 from controlplane.build import say_to_stderr
 from e2e.nights.night import Outcome
 from proofs.proof import REPORTS, Budget, Result
-from testguest import Guest, GuestFailed, GuestImage, prepare, unavailable
+from testguest import Guest, GuestImage, prepare, unavailable
 
 from . import cases
 from .evening import Night, close_soon, lend, set_up
 from .lender import HOST, Lender, lender
+from .outcome import outcome_of
 from .server import Server
 
 _LOGS = REPORTS / "guest"
@@ -66,10 +65,10 @@ class _Run:
     def first_night(self) -> list[Outcome]:
         with self._guest("first") as machine:
             server = Server(machine)
-            outcomes = [_outcome("the lending", server, partial(self._lend, server))]
+            outcomes = [outcome_of("the lending", server, partial(self._lend, server), _LOGS)]
             if self.night:
                 play = partial(cases.ordinary_night, server, self.night, self._lender)
-                outcomes.append(_outcome("ordinary night", server, play))
+                outcomes.append(outcome_of("ordinary night", server, play, _LOGS))
             return outcomes
 
     def from_snapshot(self, case: Callable[[Server, Night], list[str]]) -> Outcome:
@@ -81,7 +80,7 @@ class _Run:
                 server.owners_processes.update(self.night.owners_processes)
                 return case(server, self.night)
 
-            return _outcome(case.__name__.replace("_", " "), server, play)
+            return outcome_of(case.__name__.replace("_", " "), server, play, _LOGS)
 
     def _lend(self, server: Server) -> list[str]:
         say_to_stderr("booting the guest")
@@ -103,21 +102,3 @@ class _Run:
             folder=self._plane.folder / folder,
             watchdog=self._plane.watchdog,
         )
-
-
-def _outcome(name: str, server: Server, play: Callable[[], list[str]]) -> Outcome:
-    try:
-        outcome = Outcome(name, play(), "")
-    except Exception as error:
-        outcome = Outcome(name, [], " ".join(f"{type(error).__name__}: {error}".split()))
-        _keep_logs(server, _LOGS / name.replace(" ", "-"))
-    say_to_stderr(f"{name}: {outcome.failure or 'passed'}")
-    return outcome
-
-
-def _keep_logs(server: Server, folder: Path) -> None:
-    folder.mkdir(parents=True)
-    with suppress(OSError):
-        shutil.copy(server.guest.console, folder)
-    with suppress(GuestFailed):
-        (folder / "journal.log").write_text(server.journal())

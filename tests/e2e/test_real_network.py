@@ -1,0 +1,118 @@
+"""Jobs run night after night on Flannel and kube-proxy, and the owner's network is theirs again by day."""
+
+import json
+import shlex
+from contextlib import contextmanager
+from pathlib import Path
+
+import pytest
+import yaml
+
+from e2e.newcomer import block_with
+from e2e.office import BALANCER, NODE_PORT, office
+from support.releases import guard_files
+from support.transcript import DOCS
+
+pytestmark = [
+    pytest.mark.server,
+    pytest.mark.slow,
+    pytest.mark.usefixtures("hosts_available"),
+    pytest.mark.timeout(1200),
+]
+
+LONG = pytest.mark.long
+NEEDS_LEGACY = pytest.mark.skipif(
+    not Path("/proc/net/ip_tables_names").exists(), reason="the kernel has no legacy iptables"
+)
+
+
+@contextmanager
+def office_with_desk(home, mode="iptables", backend="nft"):
+    with office(home, mode) as opened:
+        desk = opened.user.host
+        desk.run(f"/opt/host/install-iptables /opt/programs {backend} /usr/local/sbin")
+        opened.lan.plug_in(desk)
+        opened.set_up_desk(desk)
+        yield opened
+
+
+def morning_without_clean_up(lab):
+    lab.desk.run("systemctl stop ssh")
+    lab.morning()
+    lab.desk.run("test -e /etc/kubernetes/kubelet.conf; systemctl start ssh")
+
+
+def expect_owner_cut_off(lab):
+    lab.until(lambda: lab.owner_fetches(BALANCER) == "", what="the old rules cut the owner off")
+    assert lab.colleague_fetches(NODE_PORT) == ""
+
+
+@pytest.mark.contract("B2.11", "B19.12", "B19.13")
+@pytest.mark.parametrize(
+    ("mode", "backend"),
+    [
+        ("iptables", "nft"),
+        pytest.param("nftables", "nft", marks=LONG),
+        pytest.param("iptables", "legacy", marks=[LONG, NEEDS_LEGACY, pytest.mark.may_skip]),
+    ],
+)
+def test_each_night_is_like_the_first_and_each_reset_gives_the_owner_their_network(tmp_path, mode, backend):
+    with office_with_desk(tmp_path, mode, backend) as lab:
+        # Neither the entry's name nor its address is the Node's.
+        lab.user.name = "lab-8"
+        lab.user.follow("4.")
+        lab.night()
+        lab.morning()
+        lab.expect_network_as_before()
+
+        lab.night()
+        morning_without_clean_up(lab)
+
+        lab.night()
+        morning_without_clean_up(lab)
+        expect_owner_cut_off(lab)
+        lab.desk.run(lab.desk.run("fivespot-host status").partition("sudo ")[2])
+        lab.expect_network_as_before()
+
+
+@LONG
+@pytest.mark.contract("B19.12")
+def test_a_desk_that_the_guard_of_0_6_0_has_left_dirty_works_at_its_next_join(tmp_path):
+    with office_with_desk(tmp_path) as lab:
+        lab.user.follow("4.")
+        lab.night()
+        for name, content in guard_files("0.6.0").items():
+            lab.desk.run(f"printf %s {shlex.quote(content)} >/usr/local/lib/fivespot-host/{name}")
+        lab.desk.run("systemctl restart fivespot-guard")
+        lab.morning()
+        expect_owner_cut_off(lab)
+
+        lab.night()
+        lab.morning()
+        lab.expect_owner_connected()
+
+
+def lend_with_kubeadm(user):
+    user.follow("4.")
+    clean_up = yaml.safe_load(block_with("kubeadm reset", DOCS / "reference/cluster-api.md"))
+    spec = {"handback": {"enforceOnHost": False}, "infrastructureSpec": {"spec": clean_up}}
+    user.run(f"kubectl patch sms/lab --type=merge -p {shlex.quote(json.dumps({'spec': {'template': {'spec': spec}}}))}")
+    user.run(f"kubectl wait sm/{user.name} --for=jsonpath='{{.metadata.generation}}'=2")
+
+
+def lend_a_standing_node(user):
+    user.cluster.join_by_hand(user.host)
+    user.run(f"kubectl rollout status daemonset/stubborn; kubectl wait node/{user.host.name} --for=condition=Ready")
+    user.follow_other_distributions()
+
+
+@LONG
+@pytest.mark.parametrize(("lend", "mode"), [(lend_with_kubeadm, "nftables"), (lend_a_standing_node, "iptables")])
+def test_the_clean_ups_of_the_recipes_without_a_guard_suffice(tmp_path, lend, mode):
+    with office_with_desk(tmp_path, mode) as lab:
+        lend(lab.user)
+        for _night in (1, 2):
+            lab.night()
+            lab.morning()
+            lab.expect_owner_connected()
+        lab.desk.run("test ! -e /usr/local/bin/fivespot-host")

@@ -1,0 +1,84 @@
+"""Two nights of the guest on Flannel and kube-proxy, while its owner runs a container in real Docker."""
+
+from __future__ import annotations
+
+import shutil
+import tempfile
+import time
+from functools import partial
+from pathlib import Path
+from urllib.parse import urlsplit
+
+from controlplane.build import say_to_stderr
+from e2e.office import BALANCER, Office, office
+from proofs.proof import REPORTS, Budget, Result
+from testguest import Guest, prepare, unavailable
+from testhosts import IMAGE
+
+from .evening import set_up
+from .lender import HOST, PATIENCE, use_kubelet_defaults
+from .outcome import outcome_of
+from .server import Server
+
+_LOGS = REPORTS / "docker"
+_NIGHTS = 2
+_PUBLISHED_PORT = 8000
+_START_DOCKER = f"""
+# Docker makes FORWARD drop packets only if it has to turn forwarding on itself, as on most desks.
+sysctl net.ipv4.ip_forward=0
+systemctl start docker
+iptables --list-rules FORWARD | grep -x -- '-P FORWARD DROP'
+docker load --input /opt/image.tar
+docker run --detach --name mine --publish {_PUBLISHED_PORT}:80 {IMAGE} sh -c 'echo docker >index.html; busybox httpd -f'
+"""
+
+
+def docker(_: Budget) -> Result:
+    """Put the guest on the LAN of a permanent node, and lend it with the guide's example."""
+    if reason := unavailable():
+        return Result([], [reason])
+    image = prepare()
+    shutil.rmtree(_LOGS, ignore_errors=True)
+    began = time.monotonic()
+    with tempfile.TemporaryDirectory() as home, office(Path(home), hosts=1, patience=PATIENCE) as lab:
+        cluster, plane = lab.user.cluster, lab.user.cluster.plane
+        use_kubelet_defaults(cluster)
+        with Guest(
+            HOST,
+            image,
+            key=cluster.ssh_key,
+            api_port=urlsplit(plane.url).port,
+            folder=plane.folder / "guest",
+            watchdog=plane.watchdog,
+            lan=lab.lan,
+        ) as guest:
+            server = Server(guest)
+            outcome = outcome_of("beside Docker", server, partial(_play_nights, lab, server), _LOGS)
+        if outcome.failure:
+            say_to_stderr(f"the logs are in {plane.copy_logs(_LOGS / 'cluster').parent}")
+    facts = [("Seconds", f"{time.monotonic() - began:.0f}"), ("The guard's journal", "; ".join(outcome.findings))]
+    return Result(facts, [outcome.failure] if outcome.failure else [], summary=f"All {_NIGHTS} nights pass.")
+
+
+def _play_nights(lab: Office, server: Server) -> list[str]:
+    say_to_stderr("booting the guest")
+    server.guest.boot()
+    set_up(server)
+    server.run(_START_DOCKER)
+    lab.set_up_desk(server.guest)
+    lab.user.host, lab.user.name = server.guest, HOST
+    lab.user.follow("4.")
+    for night in range(1, _NIGHTS + 1):
+        say_to_stderr(f"night {night} of {_NIGHTS}")
+        # The emulated clock falls behind, and a certificate from the future would fail the join.
+        server.run(f"date --set=@{time.time():.0f}")
+        lab.night()
+        lab.morning()
+        lab.expect_network_as_before()
+        assert lab.colleague_fetches(_PUBLISHED_PORT) == "docker", "the port that Docker publishes is dead"
+        fetched = server.run(f"docker exec mine busybox timeout 20 busybox wget -qO- http://{BALANCER}/")
+        assert fetched == "wiki\n", "the owner's container does not reach the LoadBalancer address"
+    journal = server.run("journalctl --unit=fivespot-guard --output=cat").splitlines()
+    removals = [line.removeprefix("fivespot-host: ") for line in journal if ": removed " in line]
+    assert sum("cni0" in line for line in removals) == _NIGHTS, journal
+    return list(dict.fromkeys(removals))
