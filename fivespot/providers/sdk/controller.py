@@ -21,12 +21,13 @@ from fivespot.runtime import (
     Result,
     not_written_by,
 )
+from fivespot.runtime.blocking_calls import THREADS_PER_CONTROLLER
 from fivespot.runtime.clock import LoopClock
 from fivespot.runtime.telemetry.own_code import note_own_code
 from fivespot.runtime.workqueue import Backoff
 
 from .context import Poller
-from .definition import PURE_WORKERS, Provider
+from .definition import PURE_WORKERS, DefaultWorkers, Provider
 from .dependencies import Dependencies
 from .long_turns import LongTurns
 from .object_state import ObjectState
@@ -96,14 +97,15 @@ class _ProviderController(Controller):
             self,
             clock=context.clock,
             rng=context.rng,
-            workers=workers,
+            workers=int(workers),
             timeout=120.0 + timeout,
             backoff=RETRIES,
             records=self._states,
             metrics=context.metrics.controller(name),
             queue_metrics=context.metrics.queue(name),
         )
-        self._runner.guard = nullcontext()
+        self._runner.guard = nullcontext
+        self._workers_by_default = isinstance(workers, DefaultWorkers)
         self._load = load
         self._manager_context = context
         self._wall = context.clock
@@ -169,6 +171,9 @@ class _ProviderController(Controller):
             self._run_within(lifespan, partial(setattr, loaded, "state"), fallback=super()._run_term)
             loaded.lifespan_error = self._lifespan_error
         await super().run()
+
+    def _most_threads(self) -> int:
+        return THREADS_PER_CONTROLLER if self._workers_by_default else super()._most_threads()
 
     def _lifespan_error(self) -> BaseException | None:
         return self._lifespan.error if self._lifespan is not None else None

@@ -80,7 +80,7 @@ class Decider(Generic[Spec]):
     """
 
     def __init__(self, provider: Provider[Spec], wake: Callable[[Key], None] | None = None) -> None:
-        self._guard = HungCallGuard(wake)
+        self._wake = wake
         self._provider = provider
         self._turn = asyncio.Lock()
 
@@ -118,7 +118,7 @@ class Decider(Generic[Spec]):
         limit = asyncio.timeout(self._provider.timeout)
         try:
             async with limit:
-                with self._guard:
+                with HungCallGuard(self._wake, limit):
                     verdict = _checked(await self._call(prepared, at, context), at)
         except HungCallError as error:
             return DecisionFailure(DECISION_TIMED_OUT, str(error), doubt=NOTHING_KNOWN)

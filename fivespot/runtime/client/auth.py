@@ -15,6 +15,7 @@ from datetime import datetime, timedelta
 from pathlib import Path
 from typing import Final
 
+from fivespot.runtime.blocking_calls import Caller, current_caller
 from fivespot.runtime.clock import Clock, Offload
 from fivespot.runtime.errors import ConfigError
 from fivespot.runtime.telemetry.logs import ClientLogger
@@ -203,6 +204,8 @@ class Credentials:
             task.exception()
 
     async def _load_access(self) -> bool:
+        # A look-up of the identity provider must not wait for the threads of the run that happened to begin the load.
+        current_caller.set(Caller(self))
         old = self._access
         new = await self._load(self._clock.now())
         if old is not None and old.server != new.server:

@@ -119,7 +119,7 @@ def controller_for(
 
         controller = context.controller(name, run, workers=workers, timeout=timeout + _STEPS, records=shared.records)
         shared.controller = controller
-        controller._runner.guard = nullcontext()
+        controller._runner.guard = nullcontext
         controller._beside.append(shared.renew_warnings)
         if lifespan is not None:
             controller._run_within(with_client(lifespan, context.client), partial(setattr, shared, "state"))

@@ -16,7 +16,7 @@ import structlog
 
 from fivespot.runtime._redaction import SecretsRead, secrets_read
 from fivespot.runtime.backoff import Backoff
-from fivespot.runtime.blocking_calls import Caller, HungCallGuard, current_caller
+from fivespot.runtime.blocking_calls import Caller, HungCallGuard, ThreadBound, current_caller
 from fivespot.runtime.cache import Informer
 from fivespot.runtime.clock import Clock, Random
 from fivespot.runtime.errors import FivespotError, ProtocolError, TerminalError
@@ -92,12 +92,15 @@ class Background:
         """Keep one task for each object."""
 
         async def call(key: Key, _: _Started) -> None:
+            current_caller.set(Caller(call, key))
             if (obj := informer.get(key)) is not None:
                 await work(obj)
 
         await self._for_each(informer, "a daemon", call, restarts_itself=True)
 
-    async def timer(self, informer: Informer, work: Work, interval: float, limit: float, at_once: int) -> None:
+    async def timer(
+        self, informer: Informer, work: Work, interval: float, limit: float, at_once: int, threads: ThreadBound
+    ) -> None:
         """Keep one task for each object, which calls ``work`` again and again."""
         turns = asyncio.Semaphore(at_once)
 
@@ -107,9 +110,10 @@ class Background:
                     if (obj := informer.get(key)) is None:
                         return
                     started.deaf_until = math.inf
+                    current_caller.set(Caller(call, key, threads))
                     try:
-                        async with asyncio.timeout(limit):
-                            with HungCallGuard():
+                        async with asyncio.timeout(limit) as timeout:
+                            with HungCallGuard(None, timeout):
                                 await work(obj)
                     finally:
                         started.deaf_until = self.clock.monotonic() + (_ECHO if started.early else 0.0)
@@ -144,7 +148,6 @@ class Background:
 
         async def serve(key: Key) -> None:
             mine = started[key]
-            current_caller.set(Caller(call, key))
             structlog.contextvars.bind_contextvars(namespace=key.namespace, name=key.name)
             await self._keep(what, partial(call, key, mine), lambda: self.stopped() or mine.stopping, may_end=True)
 

@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING, Any
 import structlog
 
 from fivespot._deprecated import renamed
+from fivespot.runtime.blocking_calls import THREADS_PER_CONTROLLER, ThreadBound
 from fivespot.runtime.cache import Informer
 from fivespot.runtime.client.run_writes import RunWrites
 from fivespot.runtime.clock import Clock, Random
@@ -68,7 +69,8 @@ class Controller:
 
     :param name: label of logs and metrics.
     :param reconciler: a :class:`Reconciler`, or a function of the key. It may return None for ``DONE``.
-    :param workers: runs at the same time.
+    :param workers: runs at the same time. The blocking calls of runs and timers share 32 threads, or this many if
+        that is more.
     :param timeout: seconds after which a run is cancelled and counts as failed.
     :param backoff: between retries of a failing key; its ``connect_cap`` applies after ConnectError, so that work
         resumes within seconds of an outage.
@@ -116,6 +118,7 @@ class Controller:
         self.queue = WorkQueue(name, clock=clock, rng=rng, backoff=backoff, metrics=queue_metrics)
         self._priority_of = safe_priority(name, priority)
         self._initial = InitialKeys(self.queue)
+        self._threads = ThreadBound(name)
         self._runner = ReconcileRunner(
             name,
             as_reconciler(reconciler),
@@ -124,6 +127,7 @@ class Controller:
             clock=clock,
             rng=rng,
             timeout=timeout,
+            threads=self._threads,
             metrics=metrics,
             tracer=tracer,
             on_bug=self._found_bug,
@@ -253,7 +257,8 @@ class Controller:
         limit = max(interval, self._run_limit) if timeout is None else timeout
         if not (interval > 0 and limit > 0):
             raise ValueError(f"controller {self.name}: the interval and the time limit of a timer must be above zero")
-        self._beside.append(partial(self._background().timer, informer, work, interval, limit, self.workers))
+        timer = self._background().timer
+        self._beside.append(partial(timer, informer, work, interval, limit, self.workers, self._threads))
 
     def deliver(
         self, kind: GroupKind, change: Change, *, mapper: Mapper = enqueue_self, predicate: Predicate | None = None
@@ -351,6 +356,7 @@ class Controller:
                 self._records.clear()
             for begin in self._at_start:
                 begin()
+            self._threads.size = self._most_threads()
             self._workers = Workers(self.name, self.workers, self.queue, self._run_key, self._pacer)
             _log.info("controller started", controller=self.name, workers=self.workers, keys=len(self.queue))
             await self._workers.run(self._beside)
@@ -390,6 +396,9 @@ class Controller:
             brake.end_run(key, woken=woken, scheduled=due < math.inf)
 
     # Internals
+
+    def _most_threads(self) -> int:
+        return max(THREADS_PER_CONTROLLER, self.workers)
 
     def _slow_loops(self, recent: RecentWrites, events: EventRecorder) -> None:
         """For the manager's context, which has the writes of all its controllers."""

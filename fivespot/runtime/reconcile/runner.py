@@ -6,12 +6,13 @@ import asyncio
 import math
 from collections.abc import Callable
 from contextlib import AbstractContextManager
+from functools import partial
 from typing import Protocol
 
 import structlog
 
 from fivespot.runtime._redaction import SecretsRead, secrets_read
-from fivespot.runtime.blocking_calls import Caller, HungCallGuard, current_caller
+from fivespot.runtime.blocking_calls import Caller, HungCallGuard, ThreadBound, current_caller
 from fivespot.runtime.clock import Clock, Random
 from fivespot.runtime.errors import (
     ApiError,
@@ -58,7 +59,8 @@ class ControllerMetrics(Protocol):
 class ReconcileRunner:
     """Calls the reconciler for the workers of a controller, whose parameters it shares.
 
-    :ivar guard: around the reconciler. One that guards its user's function itself, to report the wait, replaces it.
+    :ivar guard: makes the guard around the reconciler. A reconciler that guards its user's function itself, to report
+        the wait, replaces it.
     """
 
     def __init__(
@@ -71,11 +73,12 @@ class ReconcileRunner:
         clock: Clock,
         rng: Random,
         timeout: float,
+        threads: ThreadBound,
         metrics: ControllerMetrics | None,
         tracer: Tracer,
         on_bug: Callable[[BaseException], None],
     ) -> None:
-        self.guard: AbstractContextManager[None] = HungCallGuard(queue.add)
+        self.guard: Callable[[asyncio.Timeout], AbstractContextManager[object]] = partial(HungCallGuard, queue.add)
         self._on_bug = on_bug
         self._name = name
         self._reconciler = reconciler
@@ -84,6 +87,7 @@ class ReconcileRunner:
         self._clock = clock
         self._rng = rng
         self._timeout = timeout
+        self._threads = threads
         self._metrics = metrics
         self._measure = getattr(metrics, "measure", None)
         self._tracer = tracer
@@ -94,7 +98,7 @@ class ReconcileRunner:
         run_id = new_reconcile_id(self._rng)
         reconcile_id.set(run_id)
         secrets_read.set(SecretsRead())
-        current_caller.set(Caller(self, key))
+        current_caller.set(Caller(self, key, self._threads))
         structlog.contextvars.bind_contextvars(namespace=key.namespace, name=key.name, reconcile_id=run_id)
         if self._measure is not None:
             # The metrics of a manager that serves endpoints time a run themselves.
@@ -118,7 +122,7 @@ class ReconcileRunner:
         try:
             async with limit:
                 with (
-                    self.guard,
+                    self.guard(limit),
                     self._tracer.span(
                         "reconcile", controller=self._name, namespace=key.namespace, name=key.name, reconcile_id=run_id
                     ),
