@@ -67,11 +67,13 @@ class PacedWorker:
 
     :ivar requests: to the API server, under way. A hold at each step of one would use up its time limits, so its
         sender waits for the pacer once, after the response.
+    :ivar loop: the worker's own. A run's thread inherits ``current_worker``, and may start another loop.
     """
 
     def __init__(self, pacer: Pacer) -> None:
         self.pacer = pacer
         self.requests = 0
+        self.loop = asyncio.get_running_loop()
 
     async def run(self, work: Callable[[], Coroutine[Any, Any, None]]) -> None:
         """Run the worker's loop in the current task, and hold it back after each stall."""

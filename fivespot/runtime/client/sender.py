@@ -63,7 +63,10 @@ class Sender:
         :raises ApiError: the server refused.
         :raises TransportError: no response arrived.
         """
-        if worker := current_worker.get():
+        worker = current_worker.get()
+        if worker and worker.loop is not asyncio.get_running_loop():
+            worker = None
+        if worker:
             worker.requests += 1
         try:
             if self._tracer is NULL_TRACER:
