@@ -12,7 +12,7 @@ import sys
 import threading
 import time
 from collections.abc import Callable
-from concurrent.futures import Future
+from concurrent.futures import Executor, Future
 from datetime import UTC, datetime, timedelta
 from functools import partial
 from typing import ParamSpec, Protocol, TypeVar
@@ -163,13 +163,10 @@ class ThreadOffload:
         return await to_thread.run_sync(work, abandon_on_cancel=True, limiter=self._limiter)
 
 
-class DedicatedOffload:
-    """Starts a thread for each function: for rare work that must not wait behind any other, such as renewing a token.
+class DedicatedThreads(Executor):
+    """Starts a thread for each function. The process does not wait for it when it exits."""
 
-    Cancelling the await does not stop the thread, and the process does not wait for it when it exits.
-    """
-
-    async def run(self, fn: Callable[P, T], /, *args: P.args, **kwargs: P.kwargs) -> T:
+    def submit(self, fn: Callable[P, T], /, *args: P.args, **kwargs: P.kwargs) -> Future[T]:
         outcome: Future[T] = Future()
         outcome.set_running_or_notify_cancel()
 
@@ -181,7 +178,17 @@ class DedicatedOffload:
                 outcome.set_exception(error)
 
         start_thread(work, "offload")
-        return await asyncio.wrap_future(outcome)
+        return outcome
+
+
+class DedicatedOffload:
+    """Starts a thread for each function: for rare work that must not wait behind any other, such as renewing a token.
+
+    Cancelling the await does not stop the thread, and the process does not wait for it when it exits.
+    """
+
+    async def run(self, fn: Callable[P, T], /, *args: P.args, **kwargs: P.kwargs) -> T:
+        return await asyncio.wrap_future(DedicatedThreads().submit(fn, *args, **kwargs))
 
 
 class InlineOffload:

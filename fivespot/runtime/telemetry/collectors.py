@@ -4,22 +4,15 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterable
 from dataclasses import dataclass
-from typing import Final, Protocol, Self
+from typing import Protocol, Self
 
 import prometheus_client
-import structlog
 from prometheus_client import CollectorRegistry, ProcessCollector
 from prometheus_client.core import Metric
 from prometheus_client.exposition import choose_encoder
 from prometheus_client.registry import Collector
 
 from .families import MetricFamily, metric_of
-from .logs import traceback_text
-
-_BUILT_IN: Final = ("python_gc_", "python_info")
-"""What prometheus_client registers by itself, besides the metrics of the process."""
-
-_log = structlog.get_logger(__name__)
 
 
 class MetricSource(Protocol):
@@ -43,18 +36,6 @@ def registry_of(source: MetricSource, *, process: bool) -> CollectorRegistry:
     if process:
         ProcessCollector(registry=registry)
     return registry
-
-
-def with_default_registry(collected: list[Metric]) -> list[Metric]:
-    """Add what the program has defined in prometheus_client's default registry, unless its name is taken."""
-    taken = {metric.name for metric in collected}
-    try:
-        defined = list(prometheus_client.REGISTRY.collect())
-    except Exception as error:
-        # Any library may have registered a collector there.
-        _log.error("a collector of the default registry failed", exception=traceback_text(error))
-        return collected
-    return collected + [each for each in defined if each.name not in taken and not each.name.startswith(_BUILT_IN)]
 
 
 @dataclass(frozen=True, slots=True)

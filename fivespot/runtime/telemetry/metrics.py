@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Sequence
+from functools import cached_property
 from typing import TYPE_CHECKING, Protocol, TypeVar
 
 from fivespot.runtime.clock import Offload
@@ -15,7 +16,7 @@ if TYPE_CHECKING:
     from prometheus_client import CollectorRegistry
     from prometheus_client.core import Metric
 
-    from .collectors import Scrape
+    from .default_registry import DefaultRegistry
 
 
 CONTENT_TYPE = "text/plain; version=0.0.4; charset=utf-8"
@@ -325,30 +326,41 @@ class Metrics:
 
     def collect(self) -> list[Metric]:
         """Collect :attr:`registry`, and with ``process`` the default registry. Must be called on the event loop."""
-        from .collectors import with_default_registry  # noqa: PLC0415 - see `registry`
-
-        collected = list(self.registry.collect())
-        return with_default_registry(collected) if self._process else collected
+        return self._collect_with(self._default_registry.collect() if self._process else [])
 
     def render(self) -> bytes:
         """Render the text format synchronously."""
-        return self._scrape("").text()
+        from .collectors import Scrape  # noqa: PLC0415 - see `registry`
+
+        return Scrape.of(self.collect(), "").text()
 
     async def render_with(self, offload: Offload) -> bytes:
-        """Render the text format: samples are collected on the loop at one instant; many are formatted off it."""
+        """Render the text format: samples are collected on the loop at one instant; many are formatted off it.
+
+        The collectors of the default registry are called in a thread, and are left out after 5 seconds.
+        """
         body, _ = await self.negotiate("", offload)
         return body
 
     async def negotiate(self, accept: str, offload: Offload) -> tuple[bytes, str]:
         """Render as :meth:`render_with` does, in the format of an ``Accept`` header; the body and its type."""
-        scrape = self._scrape(accept)
+        from .collectors import Scrape  # noqa: PLC0415 - see `registry`
+
+        defined = await self._default_registry.collect_in_thread() if self._process else []
+        scrape = Scrape.of(self._collect_with(defined), accept)
         body = scrape.text() if scrape.samples <= _FEW_SAMPLES else await offload.run(scrape.text)
         return body, scrape.content_type
 
-    def _scrape(self, accept: str) -> Scrape:
-        from .collectors import Scrape  # noqa: PLC0415 - see `registry`
+    @cached_property
+    def _default_registry(self) -> DefaultRegistry:
+        from .default_registry import DefaultRegistry  # noqa: PLC0415 - see `registry`
 
-        return Scrape.of(self.collect(), accept)
+        return DefaultRegistry()
+
+    def _collect_with(self, defined: list[Metric]) -> list[Metric]:
+        from .default_registry import merged  # noqa: PLC0415 - see `registry`
+
+        return merged(list(self.registry.collect()), defined)
 
     def _per_queue(self, field: str) -> Iterable[Reading]:
         return [((name, name), getattr(queue, field)) for name, queue in self._queues.items()]

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import mmap
+import threading
 import time
 from types import SimpleNamespace
 from typing import Any
@@ -221,3 +222,20 @@ def test_a_broken_collector_of_the_default_registry_hides_none_of_ours(request) 
     broken.set_function(lambda: 1 / 0)
     metrics.requests("get", 200)
     assert b"rest_client_requests_total" in metrics.render()
+
+
+async def test_a_collector_that_hangs_costs_one_thread_and_hides_none_of_ours(request, monkeypatch) -> None:
+    monkeypatch.setattr("fivespot.runtime.telemetry.default_registry._WAIT_SECONDS", 0.01)
+    oven, metrics, calls, answered = prometheus_client.Gauge("bakery_oven", "Heat."), Metrics(), [], threading.Event()
+    request.addfinalizer(lambda: prometheus_client.REGISTRY.unregister(oven))
+    request.addfinalizer(answered.set)
+    oven.set_function(lambda: calls.append(1) or answered.wait())
+    metrics.requests("get", 200)
+    while not calls:
+        await metrics.render_with(InlineOffload())
+    for _ in range(3):
+        assert b"rest_client_requests_total" in await metrics.render_with(InlineOffload())
+    assert len(calls) == 1
+    answered.set()
+    while b"bakery_oven 1.0" not in await metrics.render_with(InlineOffload()):
+        pass

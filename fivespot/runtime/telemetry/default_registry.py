@@ -1,0 +1,74 @@
+"""The metrics that a program defines in the default registry of prometheus_client."""
+
+from __future__ import annotations
+
+import asyncio
+from typing import Final
+
+import prometheus_client
+import structlog
+from prometheus_client.core import Metric
+
+from fivespot.runtime.clock import DedicatedThreads
+
+from .logs import traceback_text
+
+_BUILT_IN: Final = ("python_gc_", "python_info")
+"""What prometheus_client registers by itself, besides the metrics of the process."""
+_WAIT_SECONDS: Final = 5.0
+"""Half of the time that Prometheus gives a scrape by default."""
+_WRONG_THREAD: Final = ("no running event loop", "no current event loop", "in that same thread")
+"""How asyncio and sqlite3 refuse a call from another thread. Neither has an error class for that."""
+
+_log = structlog.get_logger(__name__)
+
+
+class DefaultRegistry:
+    """Reads the default registry. Any library may have put a collector there, so none may spoil a scrape."""
+
+    def __init__(self) -> None:
+        self._collection: asyncio.Future[list[Metric] | None] | None = None
+
+    def collect(self) -> list[Metric]:
+        """Call the collectors in this thread."""
+        try:
+            return list(prometheus_client.REGISTRY.collect())
+        except Exception as error:
+            _report(error)
+            return []
+
+    async def collect_in_thread(self) -> list[Metric]:
+        """Call the collectors in a thread, as prometheus_client's own server does, because they may block.
+
+        Scrapes share a collection that is under way, so a collector that hangs costs one thread.
+        """
+        if self._collection is None or self._collection.done():
+            self._collection = asyncio.get_running_loop().run_in_executor(DedicatedThreads(), _collect_off_the_loop)
+        collection = self._collection
+        await asyncio.wait([collection], timeout=_WAIT_SECONDS)
+        if not collection.done():
+            _log.warning("the default registry is left out, because a collector is slow", seconds=_WAIT_SECONDS)
+            return []
+        defined = collection.result()
+        return self.collect() if defined is None else defined
+
+
+def merged(own: list[Metric], defined: list[Metric]) -> list[Metric]:
+    """Add the metrics of the default registry to the manager's own, unless their names are taken."""
+    taken = {metric.name for metric in own}
+    return own + [each for each in defined if each.name not in taken and not each.name.startswith(_BUILT_IN)]
+
+
+def _collect_off_the_loop() -> list[Metric] | None:
+    """Return None if a collector works only in the thread of the event loop."""
+    try:
+        return list(prometheus_client.REGISTRY.collect())
+    except Exception as error:
+        if any(text in str(error) for text in _WRONG_THREAD):
+            return None
+        _report(error)
+        return []
+
+
+def _report(error: Exception) -> None:
+    _log.error("a collector of the default registry failed", exception=traceback_text(error))
