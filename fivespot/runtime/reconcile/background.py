@@ -16,7 +16,7 @@ import structlog
 
 from fivespot.runtime._redaction import SecretsRead, secrets_read
 from fivespot.runtime.backoff import Backoff
-from fivespot.runtime.blocking_calls import Caller, HungCallGuard, ThreadBound, current_caller
+from fivespot.runtime.blocking_calls import Caller, HungCallGuard, ThreadBound, current_caller, last_abandoned
 from fivespot.runtime.cache import Informer
 from fivespot.runtime.clock import Clock, Random
 from fivespot.runtime.errors import FivespotError, ProtocolError, TerminalError
@@ -27,6 +27,8 @@ _RESTARTS: Final = Backoff(base=1.0, cap=60.0)
 """Between two starts. Work that lasted longer than the cap begins at the base again."""
 _ECHO: Final = 10.0
 """Seconds after a timer's early call in which changes cause no other: the watch may be reporting what that call did."""
+_DAEMON_CALL_SECONDS: Final = 5.0
+"""How long a deletion waits for a daemon's blocking call. Such a call often lasts until the finalizer ends it."""
 
 _log = structlog.get_logger(__name__)
 
@@ -69,6 +71,7 @@ class Background:
     stopped: Callable[[], bool]
     on_error: Callable[[BaseException], None]
     _started: list[dict[Key, _Started]] = field(default_factory=list)
+    _call_limits: dict[object, float] = field(default_factory=dict)
 
     async def stream(self, open_: Callable[[], AsyncIterable[Key]], enqueue: Callable[[Key], None]) -> None:
         """Enqueue the keys of a stream, and open it again whenever it ends."""
@@ -124,19 +127,31 @@ class Background:
 
         await self._for_each(informer, "a timer", call, restarts_itself=False)
 
-    async def end_for_deletion(self, key: Key, objects: object, limit: float) -> None:
-        """Wait until the tasks of an object have ended, if ``objects`` shows that it is being deleted."""
+    async def end_for_deletion(self, key: Key, objects: object, limit: float) -> bool:
+        """Wait until the tasks of an object have ended, if ``objects`` shows that it is being deleted.
+
+        :returns: whether the object may run; False while a blocking call of those tasks is worth waiting for.
+        """
         obj = objects.get(key) if isinstance(objects, Informer) else None
         if obj is None or not obj.head.deleting:
-            return
+            return True
         # Their own informers may not show the deletion yet.
         found = [each[key] for each in self._started if key in each and each[key].identity[0] == obj.head.uid]
         ending = [each for each in found if not each.abandoned and not each.task.done()]
         for each in ending:
             each.abandoned = True
             each.stop()
-        if ending and (await asyncio.wait([each.task for each in ending], timeout=limit))[1]:
+        stuck = ending and (await asyncio.wait([each.task for each in ending], timeout=limit))[1]
+        call_deadlines = [
+            abandoned_at + min(limit, call_limit)
+            for owner, call_limit in self._call_limits.items()
+            if (abandoned_at := last_abandoned(owner, key)) is not None
+        ]
+        if call_deadlines and asyncio.get_running_loop().time() < max(call_deadlines):
+            return False
+        if stuck or call_deadlines:
             _log.warning("the work for a deleted object does not end", controller=self.controller, object=str(key))
+        return True
 
     async def _for_each(
         self, informer: Informer, what: str, call: Callable[[Key, _Started], Awaitable[None]], *, restarts_itself: bool
@@ -172,11 +187,13 @@ class Background:
 
         async with asyncio.TaskGroup() as group:
             self._started.append(started)
+            self._call_limits[call] = _DAEMON_CALL_SECONDS if restarts_itself else math.inf
             subscription = informer.subscribe(lambda change: sync(change.key, own=change.own))
             try:
                 await asyncio.Event().wait()
             finally:
                 subscription.close()
+                del self._call_limits[call]
                 self._started[:] = [each for each in self._started if each is not started]
 
     async def _keep(

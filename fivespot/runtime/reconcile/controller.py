@@ -6,7 +6,7 @@ import math
 from collections.abc import AsyncIterable, Awaitable, Callable, Collection, Coroutine
 from contextlib import AbstractAsyncContextManager
 from functools import partial
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, Final
 
 import structlog
 
@@ -37,6 +37,8 @@ if TYPE_CHECKING:
     from .lifespan import Lifespan
     from .loops import LoopBrake
 
+_THREAD_POLL: Final = 0.25
+"""Seconds between two looks at the blocking calls for which a deleted object waits."""
 
 _log = structlog.get_logger(__name__)
 
@@ -236,6 +238,7 @@ class Controller:
         """Run a task for each object while the controller runs. It starts again after an error or a new generation.
 
         It has ended before the reconciler runs for an object that is being deleted, unless that takes ``timeout``.
+        Its blocking calls are waited for too: those of a daemon for 5 seconds, and those of a timer for ``timeout``.
         """
         self._beside.append(partial(self._background().daemon, informer, work))
 
@@ -374,8 +377,11 @@ class Controller:
 
     async def _run_key(self, key: Key, writes: RunWrites) -> None:
         self._initial.begin_run(key)
-        if self._per_object is not None:
-            await self._per_object.end_for_deletion(key, self._own_informer, self._run_limit)
+        per_object = self._per_object
+        if per_object is not None and not await per_object.end_for_deletion(key, self._own_informer, self._run_limit):
+            # By way of the queue, so that threads which never return occupy no worker.
+            self.enqueue(key, after=_THREAD_POLL)
+            return
         writes.clear()
         brake = self._brake
         if brake is not None:
