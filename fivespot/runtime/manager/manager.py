@@ -13,7 +13,7 @@ import msgspec
 import structlog
 
 from fivespot._deprecated import reordered
-from fivespot.runtime.blocking_calls import give_up_hung_calls
+from fivespot.runtime.blocking_calls import give_up_hung_calls, wait_at_exit
 from fivespot.runtime.cache.informer import with_unwatched
 from fivespot.runtime.cancellation import CALLBACK_ERRORS
 from fivespot.runtime.pacer import Pacer
@@ -300,9 +300,11 @@ class Manager:
         finally:
             self._running, self._stopped = False, True
             self.health.stopping = True
+            grace_ends = context.clock.monotonic() + self.settings.grace
             try:
                 await lifetime.close()
             finally:
+                wait_at_exit(grace_ends - context.clock.monotonic())
                 if collector is not None:
                     collector.stop()
         _log.info("stopped")
