@@ -41,7 +41,7 @@ class ProviderConformance:
         kind is installed and its controller runs already; override the fixture ``conformance_kubeconfig`` to set up
         both.
     :cvar timing: limits of the run.
-    :cvar namespace: an existing namespace to work in; None creates one for the run.
+    :cvar namespace: the namespace to work in, which has to exist on a real cluster; None creates one for the run.
     :cvar skip: ids of rules to leave out.
     """
 
@@ -106,7 +106,8 @@ class ProviderConformance:
             # Only here is the embedded server needed.
             from .in_memory import check_in_memory  # noqa: PLC0415
 
-            return thread.submit(check_in_memory, cls.provider, conformance_subject, cls.timing, cls.skip).result()
+            check = partial(check_in_memory, cls.provider, conformance_subject, cls.timing, cls.skip, cls.namespace)
+            return thread.submit(check).result()
 
     @pytest.fixture(scope="class", autouse=True)
     @classmethod

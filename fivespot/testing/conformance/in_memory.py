@@ -4,18 +4,19 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Collection
-from contextlib import AsyncExitStack
+from contextlib import AsyncExitStack, suppress
 from dataclasses import replace
 from datetime import UTC, datetime
 from functools import partial
 from typing import Any, Final
 
 from fivespot.providers.sdk import Provider, build_controller
+from fivespot.runtime import AlreadyExistsError
 from fivespot.testing.cluster import EmbeddedCluster
 from fivespot.testing.virtual_time import run_virtual
 
 from .report import ConformanceReport
-from .runner import check_provider
+from .runner import check_provider, create_prerequisite
 from .subject import Subject, Timing
 
 _VIRTUAL_TIMING: Final = Timing(steady=70.0, total=250.0)
@@ -23,7 +24,7 @@ _VIRTUAL_TIMING: Final = Timing(steady=70.0, total=250.0)
 
 
 def check_in_memory(
-    provider: Provider[Any], subject: Subject, timing: Timing, skip: Collection[str]
+    provider: Provider[Any], subject: Subject, timing: Timing, skip: Collection[str], namespace: str | None = None
 ) -> ConformanceReport:
     """Run the kit on an event loop of its own. A bug in the provider's controller is raised."""
 
@@ -36,12 +37,14 @@ def check_in_memory(
                 await running.enter_async_context(cluster.manager(partial(build_controller, provider), strict=True))
 
             await cluster.install(provider.definition())
+            await _prepare_namespaces(cluster, subject, namespace)
             await restart()
             return await check_provider(
                 replace(subject, restart=restart),
                 cluster.client,
                 clock=cluster.clock,
                 rng=cluster.rng,
+                namespace=namespace,
                 timing=timing,
                 skip=skip,
             )
@@ -51,3 +54,19 @@ def check_in_memory(
     if not asks_outside and timing == Timing():
         timing = _VIRTUAL_TIMING
     return asyncio.run(check()) if asks_outside else run_virtual(check())
+
+
+async def _prepare_namespaces(cluster: EmbeddedCluster, subject: Subject, namespace: str | None) -> None:
+    """Create what a real cluster has already: the run's namespace, and the provider's objects in its own."""
+
+    async def ensure(name: str) -> None:
+        with suppress(AlreadyExistsError):
+            await cluster.namespace(name)
+
+    if namespace:
+        await ensure(namespace)
+    for body in subject.prerequisites:
+        home = (body.get("metadata") or {}).get("namespace")
+        if home and home != namespace and body.get("kind") != subject.kind:
+            await ensure(home)
+            await create_prerequisite(cluster.client, home, body)

@@ -140,7 +140,7 @@ async def _in_namespace(
     made: list[tuple[Resource, Key]] = []
     try:
         for body in harness.subject.prerequisites:
-            made.append(await _make(client, namespace, body))  # noqa: PERF401 - objects created before a failure are removed
+            made.append(await create_prerequisite(client, namespace, body))  # noqa: PERF401 - those made before a failure are removed
         await _try_samples(harness, skip)
         harness.definition = await _definition(client, harness.resource)
         return await _run_phases(harness, skip, progress)
@@ -297,7 +297,7 @@ async def _refusal(harness: Harness, name: str, spec: Spec) -> str:
     return ""
 
 
-async def _make(client: Client, namespace: str, body: Mapping[str, Any]) -> tuple[Resource, Key]:
+async def create_prerequisite(client: Client, namespace: str, body: Mapping[str, Any]) -> tuple[Resource, Key]:
     """Create a prerequisite.
 
     :raises ConfigError: it cannot be created.

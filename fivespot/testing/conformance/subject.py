@@ -52,7 +52,7 @@ class Subject:
     :param opening: as ``boundary``, but its spec is inactive until the instant. Without it only ends are checked.
     :param restart: without it the rule on restarts is skipped.
     :param prerequisites: other objects, with apiVersion and kind, that the specs refer to; created first, in the same
-        namespace.
+        namespace. On the cluster in memory, one that names a namespace is created there as well.
     :param version: the served version to use; "" for the server's preferred one.
     """
 
