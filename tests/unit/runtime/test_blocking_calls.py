@@ -1,35 +1,46 @@
-"""A blocking call that hangs costs one object its runs, and nothing else."""
+"""A blocking call that hangs costs one object its runs and its controller a thread, and nothing else."""
 
 from __future__ import annotations
 
 import asyncio
 import threading
 from collections import Counter
+from concurrent import futures
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
+from dataclasses import replace
 from datetime import timedelta
 from functools import partial
 
 import pytest
+from structlog.testing import capture_logs
 
 from fivespot.operator import Key, controller_for, merge_patch
 from fivespot.providers.sdk import ApiModel, Provider, Verdict, build_controller
+from fivespot.runtime import Result
 from fivespot.runtime.blocking_calls import (
     THREADS_PER_CALLER,
     give_up_hung_calls,
     install_executor,
     install_executor_unless_chosen,
 )
+from fivespot.runtime.manager import ManagerSettings
 from fivespot.runtime.objects import rfc3339
+from fivespot.testing.cluster import EmbeddedCluster
 from fivespot.testing.virtual_time import VirtualTimeLoop, run_virtual
 from support.busy_machine import HANG_SECONDS
 from support.notes import NOTES, A, Note, ready, status_in, with_note
 
 
 class Source:
-    """A blocking SDK. Virtual time passes during the calls that hang, and stands still for all others."""
+    """A blocking SDK. Virtual time passes during the calls that hang, and stands still for all others.
 
-    def __init__(self):
+    :param threads: the calls that can hang at once; further ones are expected to wait for a thread.
+    """
+
+    def __init__(self, threads=1000):
+        self.threads = threads
+        self.hanging = 0
         self.hangs_for = set()
         self.calls = Counter()
         self._released = threading.Event()
@@ -40,18 +51,23 @@ class Source:
             return await asyncio.to_thread(len, name)
         started = threading.Event()
         call = super(VirtualTimeLoop, asyncio.get_running_loop()).run_in_executor(None, self._hang, started)
-        assert started.wait(HANG_SECONDS)
+        if self.hanging < self.threads:
+            assert started.wait(HANG_SECONDS)
         return await call
 
     def _hang(self, started):
+        self.hanging += 1
         started.set()
         self._released.wait()
+
+    def release(self):
+        self.hangs_for.clear()
+        self._released.set()
 
     async def recover(self, name, *, step=0):
         """Let the calls return, and wait for the next call about ``name``; by default without any time passing."""
         before = self.calls[name]
-        self.hangs_for.clear()
-        self._released.set()
+        self.release()
         while self.calls[name] == before:
             await asyncio.to_thread(int)
             await asyncio.sleep(step)
@@ -74,7 +90,7 @@ async def test_hung_schedules_keep_their_close_and_overrides_and_delay_no_other(
         return (await cluster.client.get(provider.resource, Key("default", name))).decode()["status"]
 
     provider = Provider("Ledger", spec=Empty, decide=decide, poll=20, timeout=45)
-    hung = {"a", *(f"hung-{number}" for number in range(2 * THREADS_PER_CALLER))}
+    hung = {"a", *(f"hung-{number}" for number in range(12))}
     await cluster.install(provider.definition())
     for name in (*hung, "sound"):
         await cluster.client.apply(provider.resource, Key("default", name), {"spec": {}})
@@ -97,6 +113,113 @@ async def test_hung_schedules_keep_their_close_and_overrides_and_delay_no_other(
         await source.recover("hung-0")
         await asyncio.sleep(0.1)
         assert ready(await status("hung-0"))[0] == "True"
+
+
+@pytest.mark.contract("C21")
+@pytest.mark.parametrize(("workers", "threads"), [(0, 32), (4, 32), (40, 40)])
+async def test_schedules_behind_hung_calls_say_so_keep_their_overrides_and_recover(fivespot_cluster, workers, threads):
+    cluster, source = fivespot_cluster, Source(threads)
+    close = cluster.clock.now() + timedelta(hours=5)
+
+    async def decide(spec, at, context):
+        if context.name != "without-threads":
+            await source.ask(context.name)
+        return Verdict(True, until=close)
+
+    async def statuses():
+        return {each.key.name: each.decode()["status"] for each in await cluster.client.list(provider.resource)}
+
+    # A copy has the default number of workers as an argument, and must not take it for a choice.
+    provider = replace(Provider("Ledger", spec=Empty, decide=decide, poll=300, workers=workers), timeout=5)
+    names = {f"row-{number}" for number in range(50)}
+    await cluster.install(provider.definition())
+    for name in (*names, "without-threads"):
+        await cluster.client.apply(provider.resource, Key("default", name), {"spec": {}})
+    async with cluster.manager(partial(build_controller, provider), strict=True):
+        await asyncio.sleep(5)
+        source.hangs_for |= names
+        with capture_logs() as logs:
+            await asyncio.sleep(1500)
+        found = await statuses()
+        assert source.hanging == threads
+        assert [each["threads"] for each in logs if "threads" in each] == [threads]
+        assert ready(found.pop("without-threads"))[0] == "True"
+        assert {ready(each)[:2] for each in found.values()} == {("False", "DecisionTimedOut")}
+        assert {each["nextTransitionTime"] for each in found.values()} == {rfc3339(close)}
+        waiting = [name for name, status in found.items() if f"{threads} threads" in ready(status)[2]]
+        assert len(waiting) == len(names) - threads
+
+        override = {"name": "off", "active": False, "until": rfc3339(close)}
+        change = merge_patch({"spec": {"overrides": [override]}})
+        await cluster.client.patch(provider.resource, Key("default", waiting[0]), change)
+        await asyncio.sleep(0.1)
+        assert (await statuses())[waiting[0]]["active"] is False
+
+        before = source.calls.copy()
+        await source.recover(waiting[1])
+        while any(source.calls[name] == before[name] for name in names):
+            await asyncio.to_thread(int)
+        await asyncio.sleep(1)
+        assert {ready(each)[0] for each in (await statuses()).values()} == {"True"}
+
+
+@pytest.mark.parametrize(("form", "threads"), [("timer", 32), ("daemon", 50)])
+async def test_timers_share_the_threads_of_their_controller_and_daemons_do_not(fivespot_cluster, form, threads):
+    cluster, source = await with_note(fivespot_cluster), Source(threads)
+    source.hangs_for.add("beside")
+    for number in range(49):
+        await cluster.client.apply(NOTES, Key("default", f"note-{number}"), {"spec": {"text": ""}})
+
+    async def reconcile(key):
+        await source.ask("run")
+
+    async def reconcile_elsewhere(key):
+        await source.ask("other controller")
+        return Result(requeue_after=10)
+
+    def build(context):
+        controller = context.controller("notes", reconcile, timeout=7)
+        add = partial(controller.timer, interval=3) if form == "timer" else controller.daemon
+        add(context.cache.informer(NOTES), lambda obj: source.ask("beside"))
+        return controller
+
+    def build_other(context):
+        controller = context.controller("other", reconcile_elsewhere)
+        controller.at_start(partial(controller.enqueue, A))
+        return controller
+
+    async with cluster.manager(build, build_other, strict=True):
+        await asyncio.sleep(295)
+        assert (source.hanging, source.calls["other controller"]) == (threads, 30)
+        await source.recover("other controller", step=1)
+
+
+@pytest.mark.parametrize(("form", "limit"), [("timer", 70), ("daemon", 5)])
+async def test_a_deletion_waits_a_limited_time_for_a_call_beside_the_runs(fivespot_cluster, form, limit):
+    cluster, source, deletions = await with_note(fivespot_cluster), Source(), []
+    source.hangs_for.add("a")
+
+    def build(context):
+        notes = context.cache.informer(NOTES)
+
+        async def reconcile(key):
+            deletions.append(notes.get(key).head.deleting)
+
+        controller = context.controller("notes", reconcile, timeout=70)
+        controller.watches(notes)
+        add = partial(controller.timer, interval=3) if form == "timer" else controller.daemon
+        add(notes, lambda obj: source.ask("a"))
+        return controller
+
+    note = await cluster.client.patch(NOTES, A, merge_patch({"metadata": {"finalizers": ["example.com/notes"]}}))
+    async with cluster.manager(build, strict=True):
+        await asyncio.sleep(10)
+        await cluster.client.delete(NOTES, A, uid=note.head.uid)
+        await asyncio.sleep(limit - 1)
+        assert not any(deletions)
+        await asyncio.sleep(2)
+        assert any(deletions)
+        source.release()
 
 
 @pytest.mark.parametrize("form", ["declared", "plain", "timer"])
@@ -179,6 +302,26 @@ def test_a_loop_that_closes_waits_for_a_call_that_only_the_stop_has_cut_off() ->
 
     asyncio.run(stop_during_the_call())
     assert saved
+
+
+def test_a_call_that_the_stop_has_cut_off_gets_the_rest_of_the_grace_and_is_then_named(monkeypatch) -> None:
+    source, waits = Source(), []
+    source.hangs_for.add("a")
+    # The wait itself would take real time.
+    monkeypatch.setattr(futures, "wait", lambda calls, seconds: waits.append((len(calls), round(seconds))))
+
+    async def stop_during_the_call():
+        async with EmbeddedCluster() as cluster:
+            await with_note(cluster)
+            declared = controller_for(NOTES, Note, lambda *_: source.ask("a"))
+            async with cluster.manager(declared, settings=ManagerSettings(grace=90)):
+                await asyncio.sleep(1)
+
+    with capture_logs() as logs:
+        run_virtual(stop_during_the_call())
+    source.release()
+    assert waits == [(1, 85)]
+    assert [each["objects"] for each in logs if "objects" in each and each["log_level"] == "warning"] == [[str(A)]]
 
 
 async def test_calls_share_a_bounded_number_of_threads_and_pass_on_errors() -> None:

@@ -11,6 +11,7 @@ import ssl
 import subprocess
 import sys
 import tempfile
+import threading
 from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager
 from dataclasses import dataclass, field
@@ -25,6 +26,8 @@ import trustme
 import yaml
 from structlog.testing import capture_logs
 
+from fivespot.runtime import Key
+from fivespot.runtime.blocking_calls import Caller, ThreadBound, current_caller, install_executor
 from fivespot.runtime.client import Connection, connect, kubeconfig
 from fivespot.runtime.client.connection import _incluster_server, select_source
 from fivespot.runtime.client.exec_plugin import _is_interactive
@@ -434,6 +437,24 @@ async def test_an_expired_oidc_token_is_renewed_and_written_back(tmp_path: Path,
         kept = yaml.safe_load(path.read_text())["users"][0]["user"]["auth-provider"]["config"]
         assert (kept["id-token"], kept["refresh-token"], kept["client-id"]) == (token, "r2", "me")
         assert path.stat().st_mode & 0o77 == 0
+
+
+async def test_the_identity_provider_is_looked_up_without_the_threads_of_a_run(tmp_path: Path, pki: Pki) -> None:
+    async def issuer(exchange: Exchange) -> None:
+        await exchange.answer(200, json.dumps({"token_endpoint": f"{url}/token", "id_token": "new"}).encode())
+
+    install_executor()
+    current_caller.set(Caller("runs", Key("default", "a"), ThreadBound("notes", size=1)))
+    answered = threading.Event()
+    hung = asyncio.get_running_loop().run_in_executor(None, answered.wait)
+    try:
+        async with serving(accept, pki.server()) as wire, serving(issuer, pki.server("localhost")) as idp:
+            url = idp.url.replace("127.0.0.1", "localhost")
+            async with asked(wire, write(tmp_path / "k", config(wire.url, oidc_user(url, pki), **CA))) as seen:
+                assert seen.headers["authorization"] == "Bearer new"
+    finally:
+        answered.set()
+        await hung
 
 
 @pytest.mark.parametrize(
