@@ -35,14 +35,9 @@ _KIND: Final = re.compile(r"[A-Z][A-Za-z0-9]{0,62}")
 _PLURAL: Final = re.compile(r"[a-z]([-a-z0-9]{0,61}[a-z0-9])?")
 _METRIC: Final = re.compile(r"[a-zA-Z_][a-zA-Z0-9_]*")
 
-
-class DefaultWorkers(int):
-    """A number of workers that the author did not choose. It stays recognizable in a copy of the provider."""
-
-
 PURE_WORKERS: Final = 32
 """Concurrent runs of a provider that does not wait: a little more than there are concurrent writes."""
-ASKING_WORKERS: Final = DefaultWorkers(200)
+ASKING_WORKERS: Final = 200
 """Concurrent runs of a provider that asks a source outside the cluster: a slow answer must not delay the others."""
 
 Spec = TypeVar("Spec", bound=BaseModel)
@@ -128,8 +123,7 @@ class Provider(Generic[Spec]):
     :param poll: seconds after which to decide again although no change is known; None for never. By
         default 60 for an ``async`` decide, else never.
     :param timeout: seconds that one ``async`` decision may take.
-    :param workers: concurrent decisions of this kind. Their blocking calls share 32 threads, or this many if you set
-        a higher number.
+    :param workers: concurrent decisions of this kind.
     :raises ValueError: a name cannot be used, or a number is not positive.
     :raises TypeError: ``spec`` is not a pydantic model, or ``decide`` cannot be called so.
     """

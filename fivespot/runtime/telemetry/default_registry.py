@@ -17,8 +17,8 @@ _BUILT_IN: Final = ("python_gc_", "python_info")
 """What prometheus_client registers by itself, besides the metrics of the process."""
 _WAIT_SECONDS: Final = 5.0
 """Half of the time that Prometheus gives a scrape by default."""
-_WRONG_THREAD: Final = ("no running event loop", "no current event loop", "in that same thread")
-"""How asyncio and sqlite3 refuse a call from another thread. Neither has an error class for that."""
+_WRONG_THREAD: Final = ("no running event loop", "no current event loop", "in that same thread", "during iteration")
+"""How asyncio, sqlite3 and Python's containers fail when another thread uses them. None has an error class for that."""
 
 _log = structlog.get_logger(__name__)
 
@@ -28,32 +28,45 @@ class DefaultRegistry:
 
     def __init__(self) -> None:
         self._collection: asyncio.Future[list[Metric] | None] | None = None
+        self._late = False
 
-    def collect(self) -> list[Metric]:
-        """Call the collectors in this thread."""
+    def add_to(self, own: list[Metric]) -> list[Metric]:
+        """Return the manager's metrics with those of the default registry, whose collectors run in this thread."""
+        return _merged(own, self._collect())
+
+    async def add_from_thread(self, own: list[Metric]) -> list[Metric]:
+        """As :meth:`add_to`, but the collectors may block."""
+        return _merged(own, await self._collect_in_thread())
+
+    def _collect(self) -> list[Metric]:
         try:
             return list(prometheus_client.REGISTRY.collect())
         except Exception as error:
             _report(error)
             return []
 
-    async def collect_in_thread(self) -> list[Metric]:
-        """Call the collectors in a thread, as prometheus_client's own server does, because they may block.
+    async def _collect_in_thread(self) -> list[Metric]:
+        """Call the collectors in a thread, as prometheus_client's own server does.
 
-        Scrapes share a collection that is under way, so a collector that hangs costs one thread.
+        Scrapes share a collection that is under way, so a collector that hangs costs one thread. A result that
+        comes too late for its scrape is served at the next one, unless a new one is in time.
         """
+        previous: list[Metric] = []
         if self._collection is None or self._collection.done():
+            if self._collection is not None and self._late:
+                previous = self._collection.result() or []
             self._collection = asyncio.get_running_loop().run_in_executor(DedicatedThreads(), _collect_off_the_loop)
         collection = self._collection
         await asyncio.wait([collection], timeout=_WAIT_SECONDS)
-        if not collection.done():
-            _log.warning("the default registry is left out, because a collector is slow", seconds=_WAIT_SECONDS)
-            return []
+        self._late = not collection.done()
+        if self._late:
+            _log.warning("a collector of the default registry is too slow for the scrape", seconds=_WAIT_SECONDS)
+            return previous
         defined = collection.result()
-        return self.collect() if defined is None else defined
+        return self._collect() if defined is None else defined
 
 
-def merged(own: list[Metric], defined: list[Metric]) -> list[Metric]:
+def _merged(own: list[Metric], defined: list[Metric]) -> list[Metric]:
     """Add the metrics of the default registry to the manager's own, unless their names are taken."""
     taken = {metric.name for metric in own}
     return own + [each for each in defined if each.name not in taken and not each.name.startswith(_BUILT_IN)]

@@ -326,7 +326,8 @@ class Metrics:
 
     def collect(self) -> list[Metric]:
         """Collect :attr:`registry`, and with ``process`` the default registry. Must be called on the event loop."""
-        return self._collect_with(self._default_registry.collect() if self._process else [])
+        own = list(self.registry.collect())
+        return self._default_registry.add_to(own) if self._process else own
 
     def render(self) -> bytes:
         """Render the text format synchronously."""
@@ -337,7 +338,7 @@ class Metrics:
     async def render_with(self, offload: Offload) -> bytes:
         """Render the text format: samples are collected on the loop at one instant; many are formatted off it.
 
-        The collectors of the default registry are called in a thread, and are left out after 5 seconds.
+        The collectors of the default registry are called in a thread, and are waited for at most 5 seconds.
         """
         body, _ = await self.negotiate("", offload)
         return body
@@ -346,8 +347,8 @@ class Metrics:
         """Render as :meth:`render_with` does, in the format of an ``Accept`` header; the body and its type."""
         from .collectors import Scrape  # noqa: PLC0415 - see `registry`
 
-        defined = await self._default_registry.collect_in_thread() if self._process else []
-        scrape = Scrape.of(self._collect_with(defined), accept)
+        own = list(self.registry.collect())
+        scrape = Scrape.of(await self._default_registry.add_from_thread(own) if self._process else own, accept)
         body = scrape.text() if scrape.samples <= _FEW_SAMPLES else await offload.run(scrape.text)
         return body, scrape.content_type
 
@@ -356,11 +357,6 @@ class Metrics:
         from .default_registry import DefaultRegistry  # noqa: PLC0415 - see `registry`
 
         return DefaultRegistry()
-
-    def _collect_with(self, defined: list[Metric]) -> list[Metric]:
-        from .default_registry import merged  # noqa: PLC0415 - see `registry`
-
-        return merged(list(self.registry.collect()), defined)
 
     def _per_queue(self, field: str) -> Iterable[Reading]:
         return [((name, name), getattr(queue, field)) for name, queue in self._queues.items()]
