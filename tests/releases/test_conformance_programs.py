@@ -43,5 +43,5 @@ class TestSecretThatNamesItsNamespace(BookingConformance):
 
 
 class TestRunInTheNamespaceOfTheSecret(BookingConformance):
-    subject = subject_with(LOGIN)
+    subject = subject_with(LOGIN | {"metadata": {"name": "login", "namespace": "${NAMESPACE}"}})
     namespace = HOME

@@ -11,7 +11,7 @@ from functools import partial
 from typing import Any, Final
 
 from fivespot.providers.sdk import Provider, build_controller
-from fivespot.runtime import AlreadyExistsError
+from fivespot.runtime import AlreadyExistsError, InvalidError
 from fivespot.testing.cluster import EmbeddedCluster
 from fivespot.testing.virtual_time import run_virtual
 
@@ -68,5 +68,7 @@ async def _prepare_namespaces(cluster: EmbeddedCluster, subject: Subject, namesp
     for body in subject.prerequisites:
         home = (body.get("metadata") or {}).get("namespace")
         if home and home != namespace and body.get("kind") != subject.kind:
-            await ensure(home)
-            await create_prerequisite(cluster.client, home, body)
+            # A sample may have a placeholder for its namespace, such as ${NAMESPACE}.
+            with suppress(InvalidError):
+                await ensure(home)
+                await create_prerequisite(cluster.client, home, body)
