@@ -185,9 +185,12 @@ async def test_a_run_may_open_a_client_on_another_loop_in_its_thread(cluster, tm
     assert (await cluster.client.get(WIKIS, DOCS)).decode()["status"]["summary"] == "0 elsewhere"
 
 
-async def test_a_deletion_waits_for_the_thread_of_a_timer_and_holds_up_no_other_object(cluster, service):
+@pytest.mark.parametrize("form", ["timer", "daemon"])
+async def test_a_deletion_waits_for_the_thread_beside_the_runs(cluster, service, form, monkeypatch):
+    # However slow the machine is, the wait must not run out.
+    monkeypatch.setattr(f"fivespot.runtime.reconcile.background._{form.upper()}_CALL_SECONDS", HANG_SECONDS)
     finalized = threading.Event()
-    async with cluster.manager(programs.work_beside_each_object("timer", service.query, finalized.set)):
+    async with cluster.manager(programs.work_beside_each_object(form, service.query, finalized.set)):
         await until(cluster, partial(all_are, cluster, WIKIS, "True"))
         await until(cluster, lambda: service.calls)
         await delete(cluster)

@@ -21,13 +21,13 @@ from fivespot.runtime import (
     Result,
     not_written_by,
 )
-from fivespot.runtime.blocking_calls import THREADS_PER_CONTROLLER
 from fivespot.runtime.clock import LoopClock
 from fivespot.runtime.telemetry.own_code import note_own_code
+from fivespot.runtime.thread_pool import THREADS_PER_CONTROLLER
 from fivespot.runtime.workqueue import Backoff
 
 from .context import Poller
-from .definition import PURE_WORKERS, DefaultWorkers, Provider
+from .definition import PURE_WORKERS, Provider
 from .dependencies import Dependencies
 from .long_turns import LongTurns
 from .object_state import ObjectState
@@ -57,6 +57,7 @@ def build_confined_controller(
     """As :func:`build_controller`, but only for the schedules that ``selects`` accepts. Decisions may read any."""
     controller = _ProviderController(provider.name, lambda: provider, context, provider.workers, provider.timeout)
     controller.selects = selects
+    controller.default_workers = provider._default_workers
     controller.watches(controller.open(provider.resource), predicate=not_written_by(controller.name))
     controller.reconciler()
     return controller
@@ -87,6 +88,7 @@ class _ProviderController(Controller):
     """
 
     selects: Callable[[Object], bool] | None = None
+    default_workers = 0
 
     def __init__(
         self, name: str, load: Callable[[], Provider[Any]], context: ManagerContext, workers: int, timeout: float
@@ -97,7 +99,7 @@ class _ProviderController(Controller):
             self,
             clock=context.clock,
             rng=context.rng,
-            workers=int(workers),
+            workers=workers,
             timeout=120.0 + timeout,
             backoff=RETRIES,
             records=self._states,
@@ -105,7 +107,6 @@ class _ProviderController(Controller):
             queue_metrics=context.metrics.queue(name),
         )
         self._runner.guard = nullcontext
-        self._workers_by_default = isinstance(workers, DefaultWorkers)
         self._load = load
         self._manager_context = context
         self._wall = context.clock
@@ -173,7 +174,7 @@ class _ProviderController(Controller):
         await super().run()
 
     def _most_threads(self) -> int:
-        return THREADS_PER_CONTROLLER if self._workers_by_default else super()._most_threads()
+        return THREADS_PER_CONTROLLER if self.workers == self.default_workers else super()._most_threads()
 
     def _lifespan_error(self) -> BaseException | None:
         return self._lifespan.error if self._lifespan is not None else None

@@ -123,7 +123,8 @@ class Provider(Generic[Spec]):
     :param poll: seconds after which to decide again although no change is known; None for never. By
         default 60 for an ``async`` decide, else never.
     :param timeout: seconds that one ``async`` decision may take.
-    :param workers: concurrent decisions of this kind.
+    :param workers: concurrent decisions of this kind. Their blocking calls share 32 threads, or this many if you set
+        a higher number.
     :raises ValueError: a name cannot be used, or a number is not positive.
     :raises TypeError: ``spec`` is not a pydantic model, or ``decide`` cannot be called so.
     """
@@ -152,6 +153,8 @@ class Provider(Generic[Spec]):
     poll: float | None = None
     timeout: float = 10.0
     workers: int = 0
+    _default_workers: int = field(default=0, repr=False, compare=False)
+    """What ``workers`` was set to for want of a choice. It is a parameter so that ``dataclasses.replace`` keeps it."""
     model: type[BaseModel] = field(init=False, repr=False, compare=False)
     """The whole spec, overrides included."""
     asynchronous: bool = field(init=False, repr=False, compare=False)
@@ -187,6 +190,7 @@ class Provider(Generic[Spec]):
             settle("poll", 60.0)
         if not self.workers:
             settle("workers", ASKING_WORKERS if self.asynchronous else PURE_WORKERS)
+            settle("_default_workers", self.workers)
         if (self.poll is not None and not self.poll > 0) or not self.timeout > 0 or self.workers < 1:
             raise ValueError(f"{self.kind}: poll, timeout and workers must be above zero")
         settle("model", spec_model(self.spec, overrides=self.overrides))

@@ -15,10 +15,10 @@ from datetime import datetime, timedelta
 from pathlib import Path
 from typing import Final
 
-from fivespot.runtime.blocking_calls import Caller, current_caller
 from fivespot.runtime.clock import Clock, Offload
 from fivespot.runtime.errors import ConfigError
 from fivespot.runtime.telemetry.logs import ClientLogger
+from fivespot.runtime.thread_pool import Caller, current_caller
 
 CHECK_SECONDS: Final = 60.0
 """Interval between checks of the files: kubelet replaces a token long before it expires, CAs overlap for hours."""

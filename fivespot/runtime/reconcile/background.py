@@ -16,17 +16,20 @@ import structlog
 
 from fivespot.runtime._redaction import SecretsRead, secrets_read
 from fivespot.runtime.backoff import Backoff
-from fivespot.runtime.blocking_calls import Caller, HungCallGuard, ThreadBound, current_caller, last_abandoned
+from fivespot.runtime.blocking_calls import HungCallGuard, wait_for_hung_calls
 from fivespot.runtime.cache import Informer
 from fivespot.runtime.clock import Clock, Random
 from fivespot.runtime.errors import FivespotError, ProtocolError, TerminalError
 from fivespot.runtime.objects import Key, Object
 from fivespot.runtime.telemetry.logs import error_text, traceback_text
+from fivespot.runtime.thread_pool import Caller, ThreadBound, current_caller
 
 _RESTARTS: Final = Backoff(base=1.0, cap=60.0)
 """Between two starts. Work that lasted longer than the cap begins at the base again."""
 _ECHO: Final = 10.0
 """Seconds after a timer's early call in which changes cause no other: the watch may be reporting what that call did."""
+_TIMER_CALL_SECONDS: Final = 20.0
+"""How long a deletion waits for a timer's blocking call."""
 _DAEMON_CALL_SECONDS: Final = 5.0
 """How long a deletion waits for a daemon's blocking call. Such a call often lasts until the finalizer ends it."""
 
@@ -71,7 +74,6 @@ class Background:
     stopped: Callable[[], bool]
     on_error: Callable[[BaseException], None]
     _started: list[dict[Key, _Started]] = field(default_factory=list)
-    _call_limits: dict[object, float] = field(default_factory=dict)
 
     async def stream(self, open_: Callable[[], AsyncIterable[Key]], enqueue: Callable[[Key], None]) -> None:
         """Enqueue the keys of a stream, and open it again whenever it ends."""
@@ -94,12 +96,18 @@ class Background:
     async def daemon(self, informer: Informer, work: Work) -> None:
         """Keep one task for each object."""
 
-        async def call(key: Key, _: _Started) -> None:
-            current_caller.set(Caller(call, key))
-            if (obj := informer.get(key)) is not None:
-                await work(obj)
+        async def call(key: Key, started: _Started) -> None:
+            current_caller.set(caller := Caller(call, key))
+            try:
+                if (obj := informer.get(key)) is not None:
+                    await work(obj)
+            finally:
+                caller.cut_off = started.stopping
 
-        await self._for_each(informer, "a daemon", call, restarts_itself=True)
+        async def before_deletion() -> None:
+            await wait_for_hung_calls(_DAEMON_CALL_SECONDS)
+
+        await self._for_each(informer, "a daemon", call, before_deletion, restarts_itself=True)
 
     async def timer(
         self, informer: Informer, work: Work, interval: float, limit: float, at_once: int, threads: ThreadBound
@@ -125,38 +133,40 @@ class Background:
                     return
                 await asyncio.sleep(interval)
 
-        await self._for_each(informer, "a timer", call, restarts_itself=False)
+        async def before_deletion() -> None:
+            if not await wait_for_hung_calls(_TIMER_CALL_SECONDS):
+                _log.warning("the blocking call of a timer outlasts its deleted object", controller=self.controller)
 
-    async def end_for_deletion(self, key: Key, objects: object, limit: float) -> bool:
-        """Wait until the tasks of an object have ended, if ``objects`` shows that it is being deleted.
+        await self._for_each(informer, "a timer", call, before_deletion, restarts_itself=False)
 
-        :returns: whether the object may run; False while a blocking call of those tasks is worth waiting for.
-        """
+    async def end_for_deletion(self, key: Key, objects: object, limit: float) -> None:
+        """Wait until the tasks of an object have ended, if ``objects`` shows that it is being deleted."""
         obj = objects.get(key) if isinstance(objects, Informer) else None
         if obj is None or not obj.head.deleting:
-            return True
+            return
         # Their own informers may not show the deletion yet.
         found = [each[key] for each in self._started if key in each and each[key].identity[0] == obj.head.uid]
         ending = [each for each in found if not each.abandoned and not each.task.done()]
         for each in ending:
             each.abandoned = True
             each.stop()
-        stuck = ending and (await asyncio.wait([each.task for each in ending], timeout=limit))[1]
-        call_deadlines = [
-            abandoned_at + min(limit, call_limit)
-            for owner, call_limit in self._call_limits.items()
-            if (abandoned_at := last_abandoned(owner, key)) is not None
-        ]
-        if call_deadlines and asyncio.get_running_loop().time() < max(call_deadlines):
-            return False
-        if stuck or call_deadlines:
+        if ending and (await asyncio.wait([each.task for each in ending], timeout=limit))[1]:
             _log.warning("the work for a deleted object does not end", controller=self.controller, object=str(key))
-        return True
 
     async def _for_each(
-        self, informer: Informer, what: str, call: Callable[[Key, _Started], Awaitable[None]], *, restarts_itself: bool
+        self,
+        informer: Informer,
+        what: str,
+        call: Callable[[Key, _Started], Awaitable[None]],
+        before_deletion: Callable[[], Awaitable[None]],
+        *,
+        restarts_itself: bool,
     ) -> None:
-        """Keep one task for each object. :param restarts_itself: a change that it made starts it again too."""
+        """Keep one task for each object.
+
+        :param before_deletion: the last step of a task whose object is being deleted.
+        :param restarts_itself: a change that it made starts it again too.
+        """
         started: dict[Key, _Started] = {}
         # Changes are delivered in the context of whoever caused them, which may be a run.
         context = copy_context()
@@ -164,7 +174,12 @@ class Background:
         async def serve(key: Key) -> None:
             mine = started[key]
             structlog.contextvars.bind_contextvars(namespace=key.namespace, name=key.name)
-            await self._keep(what, partial(call, key, mine), lambda: self.stopped() or mine.stopping, may_end=True)
+            try:
+                await self._keep(what, partial(call, key, mine), lambda: self.stopped() or mine.stopping, may_end=True)
+            finally:
+                deleting = mine.abandoned or ((obj := informer.get(key)) is not None and obj.head.deleting)
+                if deleting and not self.stopped():
+                    await before_deletion()
 
         def sync(key: Key, _: object = None, *, own: bool = False) -> None:
             obj, present = informer.get(key), started.get(key)
@@ -187,13 +202,11 @@ class Background:
 
         async with asyncio.TaskGroup() as group:
             self._started.append(started)
-            self._call_limits[call] = _DAEMON_CALL_SECONDS if restarts_itself else math.inf
             subscription = informer.subscribe(lambda change: sync(change.key, own=change.own))
             try:
                 await asyncio.Event().wait()
             finally:
                 subscription.close()
-                del self._call_limits[call]
                 self._started[:] = [each for each in self._started if each is not started]
 
     async def _keep(

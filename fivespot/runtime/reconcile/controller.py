@@ -6,12 +6,11 @@ import math
 from collections.abc import AsyncIterable, Awaitable, Callable, Collection, Coroutine
 from contextlib import AbstractAsyncContextManager
 from functools import partial
-from typing import TYPE_CHECKING, Any, Final
+from typing import TYPE_CHECKING, Any
 
 import structlog
 
 from fivespot._deprecated import renamed
-from fivespot.runtime.blocking_calls import THREADS_PER_CONTROLLER, ThreadBound
 from fivespot.runtime.cache import Informer
 from fivespot.runtime.client.run_writes import RunWrites
 from fivespot.runtime.clock import Clock, Random
@@ -19,6 +18,7 @@ from fivespot.runtime.errors import FivespotError
 from fivespot.runtime.objects import Change, ChangeType, GroupKind, Key, KindState, Object, Resource
 from fivespot.runtime.pacer import Pacer
 from fivespot.runtime.telemetry import NULL_TRACER, EventRecorder, ObjectRef, Tracer
+from fivespot.runtime.thread_pool import THREADS_PER_CONTROLLER, ThreadBound
 from fivespot.runtime.workqueue import Backoff, QueueMetrics, WorkQueue
 
 from .echoes import Echoes
@@ -37,8 +37,6 @@ if TYPE_CHECKING:
     from .lifespan import Lifespan
     from .loops import LoopBrake
 
-_THREAD_POLL: Final = 0.25
-"""Seconds between two looks at the blocking calls for which a deleted object waits."""
 
 _log = structlog.get_logger(__name__)
 
@@ -238,7 +236,7 @@ class Controller:
         """Run a task for each object while the controller runs. It starts again after an error or a new generation.
 
         It has ended before the reconciler runs for an object that is being deleted, unless that takes ``timeout``.
-        Its blocking calls are waited for too: those of a daemon for 5 seconds, and those of a timer for ``timeout``.
+        A blocking call that this cuts off is waited for too: a daemon's for 5 seconds, and a timer's for 20.
         """
         self._beside.append(partial(self._background().daemon, informer, work))
 
@@ -377,11 +375,8 @@ class Controller:
 
     async def _run_key(self, key: Key, writes: RunWrites) -> None:
         self._initial.begin_run(key)
-        per_object = self._per_object
-        if per_object is not None and not await per_object.end_for_deletion(key, self._own_informer, self._run_limit):
-            # By way of the queue, so that threads which never return occupy no worker.
-            self.enqueue(key, after=_THREAD_POLL)
-            return
+        if self._per_object is not None:
+            await self._per_object.end_for_deletion(key, self._own_informer, self._run_limit)
         writes.clear()
         brake = self._brake
         if brake is not None:

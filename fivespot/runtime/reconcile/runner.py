@@ -12,7 +12,7 @@ from typing import Protocol
 import structlog
 
 from fivespot.runtime._redaction import SecretsRead, secrets_read
-from fivespot.runtime.blocking_calls import Caller, HungCallGuard, ThreadBound, current_caller
+from fivespot.runtime.blocking_calls import HungCallGuard
 from fivespot.runtime.clock import Clock, Random
 from fivespot.runtime.errors import (
     ApiError,
@@ -26,6 +26,7 @@ from fivespot.runtime.errors import (
 from fivespot.runtime.objects import Key
 from fivespot.runtime.telemetry import Tracer
 from fivespot.runtime.telemetry.logs import error_text, traceback_text
+from fivespot.runtime.thread_pool import Caller, ThreadBound, current_caller
 from fivespot.runtime.workqueue import WorkQueue
 
 from .reconciler import DONE, Reconciler, Result, new_reconcile_id, reconcile_id

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import math
 import threading
 from collections import Counter
 from concurrent import futures
@@ -18,14 +19,10 @@ from structlog.testing import capture_logs
 from fivespot.operator import Key, controller_for, merge_patch
 from fivespot.providers.sdk import ApiModel, Provider, Verdict, build_controller
 from fivespot.runtime import Result
-from fivespot.runtime.blocking_calls import (
-    THREADS_PER_CALLER,
-    give_up_hung_calls,
-    install_executor,
-    install_executor_unless_chosen,
-)
+from fivespot.runtime.blocking_calls import give_up_hung_calls, install_executor, install_executor_unless_chosen
 from fivespot.runtime.manager import ManagerSettings
 from fivespot.runtime.objects import rfc3339
+from fivespot.runtime.thread_pool import THREADS_PER_CALLER, Caller, current_caller
 from fivespot.testing.cluster import EmbeddedCluster
 from fivespot.testing.virtual_time import VirtualTimeLoop, run_virtual
 from support.busy_machine import HANG_SECONDS
@@ -156,7 +153,7 @@ async def test_schedules_behind_hung_calls_say_so_keep_their_overrides_and_recov
         assert (await statuses())[waiting[0]]["active"] is False
 
         before = source.calls.copy()
-        await source.recover(waiting[1])
+        source.release()
         while any(source.calls[name] == before[name] for name in names):
             await asyncio.to_thread(int)
         await asyncio.sleep(1)
@@ -194,31 +191,38 @@ async def test_timers_share_the_threads_of_their_controller_and_daemons_do_not(f
         await source.recover("other controller", step=1)
 
 
-@pytest.mark.parametrize(("form", "limit"), [("timer", 70), ("daemon", 5)])
-async def test_a_deletion_waits_a_limited_time_for_a_call_beside_the_runs(fivespot_cluster, form, limit):
-    cluster, source, deletions = await with_note(fivespot_cluster), Source(), []
-    source.hangs_for.add("a")
+@pytest.mark.contract("C21")
+async def test_a_thread_that_becomes_free_wakes_one_waiting_object_and_any_can_be_finalized(fivespot_cluster) -> None:
+    cluster, source, brief, finalized = await with_note(fivespot_cluster), Source(31), Source(), []
+    source.hangs_for.add("stalled")
+    brief.hangs_for.add("a")
 
-    def build(context):
-        notes = context.cache.informer(NOTES)
+    async def reconcile(note, context):
+        if context.key != A:
+            await source.ask("stalled")
+        elif brief.hangs_for:
+            await brief.ask("a")
 
-        async def reconcile(key):
-            deletions.append(notes.get(key).head.deleting)
+    def finalize(note, context):
+        finalized.append(context.key.name)
 
-        controller = context.controller("notes", reconcile, timeout=70)
-        controller.watches(notes)
-        add = partial(controller.timer, interval=3) if form == "timer" else controller.daemon
-        add(notes, lambda obj: source.ask("a"))
-        return controller
+    declared = controller_for(NOTES, Note, reconcile, timeout=7, finalizer="example.com/notes", finalize=finalize)
+    async with cluster.manager(declared, strict=True):
+        await asyncio.sleep(1)
+        for number in range(60):
+            last = await cluster.client.apply(NOTES, Key("default", f"note-{number:02}"), {"spec": {"text": ""}})
+        await asyncio.sleep(200)
+        assert source.calls["stalled"] == 60
+        await cluster.client.delete(NOTES, last.key, uid=last.head.uid)
+        await asyncio.sleep(1)
+        assert finalized == [last.key.name]
 
-    note = await cluster.client.patch(NOTES, A, merge_patch({"metadata": {"finalizers": ["example.com/notes"]}}))
-    async with cluster.manager(build, strict=True):
-        await asyncio.sleep(10)
-        await cluster.client.delete(NOTES, A, uid=note.head.uid)
-        await asyncio.sleep(limit - 1)
-        assert not any(deletions)
-        await asyncio.sleep(2)
-        assert any(deletions)
+        source.threads = 32
+        brief.release()
+        while source.hanging < 32:
+            await asyncio.to_thread(int)
+        await asyncio.sleep(200)
+        assert source.calls["stalled"] == 61
         source.release()
 
 
@@ -304,7 +308,8 @@ def test_a_loop_that_closes_waits_for_a_call_that_only_the_stop_has_cut_off() ->
     assert saved
 
 
-def test_a_call_that_the_stop_has_cut_off_gets_the_rest_of_the_grace_and_is_then_named(monkeypatch) -> None:
+@pytest.mark.parametrize(("grace", "wait"), [(90, 85), (3, 15), (math.inf, round(threading.TIMEOUT_MAX))])
+def test_a_call_that_the_stop_has_cut_off_gets_the_rest_of_the_grace_and_is_then_named(monkeypatch, grace, wait):
     source, waits = Source(), []
     source.hangs_for.add("a")
     # The wait itself would take real time.
@@ -314,13 +319,13 @@ def test_a_call_that_the_stop_has_cut_off_gets_the_rest_of_the_grace_and_is_then
         async with EmbeddedCluster() as cluster:
             await with_note(cluster)
             declared = controller_for(NOTES, Note, lambda *_: source.ask("a"))
-            async with cluster.manager(declared, settings=ManagerSettings(grace=90)):
+            async with cluster.manager(declared, settings=ManagerSettings(grace=grace)):
                 await asyncio.sleep(1)
 
     with capture_logs() as logs:
         run_virtual(stop_during_the_call())
     source.release()
-    assert waits == [(1, 85)]
+    assert waits == [(1, wait)]
     assert [each["objects"] for each in logs if "objects" in each and each["log_level"] == "warning"] == [[str(A)]]
 
 
@@ -337,6 +342,26 @@ async def test_calls_share_a_bounded_number_of_threads_and_pass_on_errors() -> N
     assert len(set(threads)) == THREADS_PER_CALLER
     with pytest.raises(ZeroDivisionError):
         await asyncio.to_thread(divmod, 1, 0)
+
+
+async def test_threads_that_stay_idle_end_except_for_a_few(monkeypatch) -> None:
+    monkeypatch.setattr("fivespot.runtime.thread_pool._IDLE_SECONDS", 0.01)
+    install_executor()
+    count = THREADS_PER_CALLER + 5
+    together, threads = threading.Barrier(count, timeout=HANG_SECONDS), []
+
+    def meet():
+        together.wait()
+        threads.append(threading.current_thread())
+
+    async def call(owner):
+        current_caller.set(Caller(owner, A))
+        await asyncio.to_thread(meet)
+
+    await asyncio.gather(*map(call, range(count)))
+    while (alive := sum(each.is_alive() for each in threads)) > THREADS_PER_CALLER:
+        await asyncio.sleep(0.01)
+    assert alive == THREADS_PER_CALLER
 
 
 @pytest.mark.parametrize("chosen", [False, True])

@@ -27,12 +27,13 @@ import yaml
 from structlog.testing import capture_logs
 
 from fivespot.runtime import Key
-from fivespot.runtime.blocking_calls import Caller, ThreadBound, current_caller, install_executor
+from fivespot.runtime.blocking_calls import install_executor
 from fivespot.runtime.client import Connection, connect, kubeconfig
 from fivespot.runtime.client.connection import _incluster_server, select_source
 from fivespot.runtime.client.exec_plugin import _is_interactive
 from fivespot.runtime.clock import SystemClock, ThreadOffload
 from fivespot.runtime.errors import ConfigError, TransportError, UnauthorizedError
+from fivespot.runtime.thread_pool import Caller, ThreadBound, current_caller
 from harness.wait import eventually_async
 from support.busy_machine import HANG_SECONDS
 from support.faulty_servers import Exchange, FixedRandom, WireServer, serving
