@@ -59,14 +59,17 @@ def wait_at_exit(seconds: float) -> None:
         executor.exit_seconds = min(max(seconds, EXIT_SECONDS), threading.TIMEOUT_MAX)
 
 
-async def wait_for_hung_calls(seconds: float) -> bool:
+async def wait_for_hung_calls(seconds: int) -> bool:
     """Wait until the hung calls of the current caller's key have returned; False if that takes longer."""
     loop = asyncio.get_running_loop()
     if loop not in _executors or not (hung := _executors[loop].hung_calls(current_caller.get())):
         return True
-    # In a thread, because calls take real time also in a test whose time is virtual.
-    outcome = await loop.run_in_executor(DedicatedThreads(), futures.wait, hung, seconds)
-    return not outcome.not_done
+    # Calls take real time also in a test whose time is virtual. That stands still during short waits in a thread.
+    for _ in range(seconds):
+        outcome = await loop.run_in_executor(DedicatedThreads(), futures.wait, hung, 1)
+        if not outcome.not_done:
+            return True
+    return False
 
 
 class HungCallGuard(msgspec.Struct, frozen=True):

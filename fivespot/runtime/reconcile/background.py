@@ -28,9 +28,9 @@ _RESTARTS: Final = Backoff(base=1.0, cap=60.0)
 """Between two starts. Work that lasted longer than the cap begins at the base again."""
 _ECHO: Final = 10.0
 """Seconds after a timer's early call in which changes cause no other: the watch may be reporting what that call did."""
-_TIMER_CALL_SECONDS: Final = 20.0
+_TIMER_CALL_SECONDS: Final = 20
 """How long a deletion waits for a timer's blocking call."""
-_DAEMON_CALL_SECONDS: Final = 5.0
+_DAEMON_CALL_SECONDS: Final = 5
 """How long a deletion waits for a daemon's blocking call. Such a call often lasts until the finalizer ends it."""
 
 _log = structlog.get_logger(__name__)
