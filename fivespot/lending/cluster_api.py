@@ -378,6 +378,8 @@ def _keep_of_cluster(raw: bytes | msgspec.Raw) -> bytes:
 def _unmet_conditions(status: _ClusterStatus) -> list[_Condition]:
     """At v1beta1 the probe is only under ``status.v1beta2``, and providers go by the older form of the others."""
     newer = (status.v1beta2 or _V1Beta2()).conditions
+    if not newer and not status.conditions:
+        return []
     stated = {each.type: each for each in (*(newer or ()), *(status.conditions or ()))}
     unmet = [stated[type_] for type_ in REQUIREMENTS if type_ in stated and stated[type_].status != "True"]
     return [_Condition(each.type, last_transition_time=each.last_transition_time) for each in unmet]

@@ -66,6 +66,8 @@ async def evaluate(
 
 def with_answers(snapshot: Snapshot, answers: Answers) -> Snapshot:
     """Return the snapshot with the answers to live requests."""
+    if not answers.found:
+        return replace(snapshot, answers=answers)
     seen = {(child.group_kind, child.head.uid) for child in snapshot.world.children}
     more = tuple(child for child in answers.found if (child.group_kind, child.head.uid) not in seen)
     world = replace(snapshot.world, children=snapshot.world.children + more) if more else snapshot.world

@@ -10,7 +10,7 @@ import hashlib
 import re
 from datetime import datetime, timedelta
 from functools import lru_cache
-from typing import Final
+from typing import Final, NamedTuple
 
 from fivespot.api import ConditionType, Phase, Reason
 from fivespot.contract import Resolved
@@ -30,6 +30,17 @@ _REFUSED_CREATION: Final = (Reason.MACHINE_CREATION_FAILED, Reason.NODE_TAINTS_U
 _NOT_CHECKED: Final = Condition(ConditionType.LAUNCHABLE, "Unknown", Reason.NOT_CHECKED, "the dry runs are pending")
 _TOO_LATE: Final = timedelta(minutes=1)
 """The time before an opening in which no check for it begins: the creations would have to share the server."""
+
+
+class Launchability(NamedTuple):
+    """What status says of the next opening.
+
+    :param condition: Launchable; None while the caches cannot tell, so that the last one stays.
+    :param check: the dry runs whose result the condition shows.
+    """
+
+    condition: Condition | None
+    check: LaunchCheck | None = None
 
 
 def spec_problems(snapshot: Snapshot) -> str:
@@ -63,7 +74,7 @@ def version_problem(snapshot: Snapshot) -> str:
     """B2.4: return why a Machine would be refused, or never start, for its Kubernetes version; "" otherwise."""
     if snapshot.spec.version and not _SEMANTIC_VERSION.fullmatch(snapshot.spec.version):
         return "spec.machineTemplate.version must be a whole version with three numbers, such as v1.34.4"
-    if not snapshot.kubernetes_version and snapshot.spec.needs_version:
+    if snapshot.spec.needs_version and not snapshot.kubernetes_version:
         kind = next(t.group_kind.kind for t in snapshot.spec.templates if t.group_kind.kind in NEED_VERSION)
         return (
             f"{kind} needs the Machine's Kubernetes version, and Cluster {snapshot.spec.cluster} states none: set "
@@ -72,16 +83,16 @@ def version_problem(snapshot: Snapshot) -> str:
     return ""
 
 
-def launchable(snapshot: Snapshot, plan: Plan) -> Condition | None:
-    """Return condition Launchable; None while the caches cannot tell, so that the last one stays."""
+def launchability(snapshot: Snapshot, plan: Plan) -> Launchability:
+    """Return condition Launchable, with the dry runs that it rests on."""
     if not _is_known(snapshot):
-        return None
+        return Launchability(None, snapshot.stored.launch_check)
     if (obstacle := _obstacle(snapshot)) is not None:
-        return Condition(ConditionType.LAUNCHABLE, "False", *obstacle)
+        return Launchability(Condition(ConditionType.LAUNCHABLE, "False", *obstacle))
     if _was_refused(plan):
-        return Condition(ConditionType.LAUNCHABLE, "False", plan.reason, plan.message)
+        return Launchability(Condition(ConditionType.LAUNCHABLE, "False", plan.reason, plan.message))
     check = launch_check(snapshot)
-    return check.condition if check is not None else _NOT_CHECKED
+    return Launchability(check.condition if check is not None else _NOT_CHECKED, check)
 
 
 def launch_check(snapshot: Snapshot) -> LaunchCheck | None:
@@ -108,20 +119,15 @@ def _hash(parts: tuple[str, ...]) -> str:
     return hashlib.blake2s(" ".join(parts).encode(), digest_size=8).hexdigest()
 
 
-def shown_check(snapshot: Snapshot, plan: Plan) -> LaunchCheck | None:
-    """Return the dry runs whose result the condition shows."""
-    if not _is_known(snapshot):
-        return snapshot.stored.launch_check
-    return launch_check(snapshot) if _obstacle(snapshot) is None and not _was_refused(plan) else None
-
-
 def check_due(snapshot: Snapshot, plan: Plan, last: datetime) -> datetime | None:
     """Return the time of the next dry runs; None where none are needed.
 
     :param last: the time of the last ones, or since when this process leads if it has made none.
     """
+    due = _next_check(snapshot, plan, last)
     if (
-        snapshot.head.deleting
+        due is None
+        or snapshot.head.deleting
         or snapshot.paused
         or snapshot.stopped
         or not _is_known(snapshot)
@@ -129,6 +135,11 @@ def check_due(snapshot: Snapshot, plan: Plan, last: datetime) -> datetime | None
         or _was_refused(plan)
     ):
         return None
+    return due
+
+
+def _next_check(snapshot: Snapshot, plan: Plan, last: datetime) -> datetime | None:
+    """Return the time of the next dry runs if nothing is in their way."""
     check = launch_check(snapshot)
     if check is None:
         return snapshot.now
@@ -146,6 +157,8 @@ def check_due(snapshot: Snapshot, plan: Plan, last: datetime) -> datetime | None
 
 def next_cluster_report(snapshot: Snapshot) -> datetime | None:
     """B10.3: return when a condition of the Cluster will have been unmet for long enough to be reported."""
+    if not snapshot.world.cluster.unmet:
+        return None
     times = [each.reported_from for each in _unmet_by_cluster(snapshot) if not each.has_lasted(snapshot.now)]
     return min(filter(None, times), default=None)
 
@@ -186,7 +199,7 @@ def _obstacle(snapshot: Snapshot) -> tuple[Reason, str] | None:
         return Reason.SERVER_SHARED, snapshot.others.running
     if snapshot.spec.kata_pending:
         return Reason.KATA_PENDING, kata_missing(snapshot)
-    return _cluster_obstacle(snapshot)
+    return _cluster_obstacle(snapshot) if world.cluster.unmet else None
 
 
 def _cluster_obstacle(snapshot: Snapshot) -> tuple[Reason, str] | None:
@@ -199,7 +212,7 @@ def _cluster_obstacle(snapshot: Snapshot) -> tuple[Reason, str] | None:
 
 def _unmet_by_cluster(snapshot: Snapshot) -> list[UnmetCondition]:
     cluster = snapshot.world.cluster
-    if not cluster.unmet or cluster.deleting:
+    if cluster.deleting:
         return []
     return in_the_way(cluster.unmet, [template.group_kind.kind for template in snapshot.spec.templates])
 

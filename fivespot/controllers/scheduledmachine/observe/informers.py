@@ -60,6 +60,7 @@ class MachineInformers:
     def __init__(self, cache: Cache, capi_version: str | None, enqueue: Callable[[Key, float], None]) -> None:
         self._cache = cache
         self._kinds = cache.kinds
+        self.lookup = cache.kinds.lookup
         self._capi_version = capi_version
         self._enqueue = enqueue
         self._controller: Controller | None = None
@@ -91,9 +92,6 @@ class MachineInformers:
     @property
     def clusters(self) -> Informer | None:
         return self._clusters
-
-    def lookup(self, gk: GroupKind) -> KindFacts:
-        return self._kinds.lookup(gk)
 
     def in_group(self, group: str) -> tuple[KindState, ...] | KindUnknown:
         if group in names.BOOTSTRAP_GROUPS or group in names.INFRASTRUCTURE_GROUPS:
@@ -206,7 +204,8 @@ class MachineInformers:
 
     def _by_name(self, change: Change) -> Iterable[Key]:
         # Children have the name of their ScheduledMachine, and a foreign object of that name matters as well.
-        return () if self.scheduled_machines.get(change.key) is None else (change.key,)
+        key = change.key
+        return () if self.scheduled_machines.get(key) is None else (key,)
 
     def _by_machine(self, change: Change) -> Iterable[Key]:
         return (*self._by_name(change), *self._rejoins.waiting_for(change))

@@ -100,6 +100,8 @@ class ServerUsers:
         :param former_names: those that its status remembers.
         """
         servers = _occupied(made, named) if made is not None else () if named is None else (named,)
+        if not servers and not former_names:
+            return ALONE
         view = ServerView(Name(key=key, server=named, former_names=former_names), self, servers)
         found = ALONE
         if claims := view.claims(now):

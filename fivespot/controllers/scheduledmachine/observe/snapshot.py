@@ -17,6 +17,7 @@ from fivespot.contract.reclaim import Emergency, Reclaim, reclaim_in_force
 from fivespot.lending.cluster_api import ClusterApi, ClusterView, Known, MachineView
 from fivespot.lending.control_inputs import (
     NO_KNOWN_CLOSE,
+    OwnControls,
     Surroundings,
     read_own_controls,
     ruling_at,
@@ -470,6 +471,15 @@ class Snapshot(msgspec.Struct, frozen=True, dict=True):
         return self._ruling(stopped_on_host=stopped, active=active, handing_back=handing_back)
 
     def _ruling(self, *, stopped_on_host: bool, active: bool = True, handing_back: bool = False) -> Ruling:
+        own, surroundings = self._controls
+        if stopped_on_host:
+            own = msgspec.structs.replace(own, stopped_on_host_until=NO_KNOWN_CLOSE)
+        booked = self.booking is not None and self.unwanted_for(self.booking) <= self.now
+        return ruling_at(self.now, own, surroundings, active=active, handing_back=handing_back, booked=booked)
+
+    @cached_property
+    def _controls(self) -> tuple[OwnControls, Surroundings]:
+        """Return the inputs that all rulings share. A hand-back asks for several in each run."""
         taken_back = self.others.taken_back
         surroundings = Surroundings(
             stopped=bool(self.stopped),
@@ -479,11 +489,7 @@ class Snapshot(msgspec.Struct, frozen=True, dict=True):
             taken_back=taken_back is not None,
             taken_back_at_once=taken_back is not None and taken_back.at_once,
         )
-        own = read_own_controls(self.spec, self.head.annotations)
-        if stopped_on_host:
-            own = msgspec.structs.replace(own, stopped_on_host_until=NO_KNOWN_CLOSE)
-        booked = self.booking is not None and self.unwanted_for(self.booking) <= self.now
-        return ruling_at(self.now, own, surroundings, active=active, handing_back=handing_back, booked=booked)
+        return read_own_controls(self.spec, self.head.annotations), surroundings
 
     @property
     def paused_by_cluster_api(self) -> bool:
@@ -530,4 +536,4 @@ class Snapshot(msgspec.Struct, frozen=True, dict=True):
 
     @property
     def ours(self) -> tuple[Child, ...]:
-        return tuple(child for child in self.world.children if child.ours)
+        return tuple([child for child in self.world.children if child.ours])

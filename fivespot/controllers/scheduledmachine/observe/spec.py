@@ -108,7 +108,10 @@ class SpecView(Switches, frozen=True):
     @property
     def needs_version(self) -> bool:
         """Whether one of the providers starts no Machine without a Kubernetes version."""
-        return not {template.group_kind.kind for template in self.templates}.isdisjoint(NEED_VERSION)
+        bootstrap, infrastructure = self.bootstrap, self.infrastructure
+        if bootstrap is not None and bootstrap.group_kind.kind in NEED_VERSION:
+            return True
+        return infrastructure is not None and infrastructure.group_kind.kind in NEED_VERSION
 
     @property
     def taints_on_machine(self) -> bool:

@@ -48,8 +48,9 @@ def named_kinds(spec: SpecView, stored: StoredStatus, machine: MachineView | Non
     )
 
 
-def _kinds(*refs: ChildRef | None) -> tuple[GroupKind, ...]:
-    return tuple([ref.group_kind for ref in refs if ref is not None])
+def _kinds(of_machine: ChildRef | None, stored: ChildRef | None) -> tuple[GroupKind, ...]:
+    kinds = () if of_machine is None else (of_machine.group_kind,)
+    return kinds if stored is None else (*kinds, stored.group_kind)
 
 
 @lru_cache(maxsize=128)
@@ -124,16 +125,11 @@ def observe_machine(
     """
     seen = see_machine(inputs, head, capi_version)
     schedule = GroupKind(names.PROVIDER_GROUP, spec.schedule.kind)
-    inputs.require(schedule, named_kinds(spec, stored, seen.ours(head.uid)))
-    return observe(inputs, head, spec, stored, seen)
-
-
-def observe(inputs: Inputs, head: Head, spec: SpecView, stored: StoredStatus, seen: SeenMachine) -> World:
-    """Return the world around one ScheduledMachine."""
-    ours = seen.ours(head.uid)
+    kinds = named_kinds(spec, stored, seen.ours(head.uid))
+    inputs.require(schedule, kinds)
     children: list[Child] = []
     known, why, refused = Known.YES, "", False
-    for named in named_kinds(spec, stored, ours):
+    for named in kinds:
         found, doubt, denied = _child(inputs, named, head, seen.machine)
         if doubt:
             known, why, refused = Known.UNKNOWN, doubt, refused or denied

@@ -6,14 +6,14 @@ The reason counts the windows in a row, because the history does not tell a fail
 
 from __future__ import annotations
 
+from collections.abc import Mapping
 from datetime import timedelta
 from typing import Final
 
 from fivespot.api import ConditionType, Reason
 from fivespot.contract.history import read_history
 from fivespot.lending.controls import Want
-from fivespot.lending.health import Health, health_of
-from fivespot.lending.problems import Code
+from fivespot.lending.problems import Code, Problem, problems_of
 from fivespot.lending.status import Status
 from fivespot.runtime import Condition
 from fivespot.runtime.objects import rfc3339
@@ -46,15 +46,17 @@ def start_missed(snapshot: Snapshot, plan: Plan) -> Condition | None:
 
 
 def _judge_window(snapshot: Snapshot, standing: Condition | None) -> Condition | None:
-    status = Status(snapshot.stored.raw)
-    history = read_history(status.raw.get("history"))
+    history = read_history(snapshot.stored.raw.get("history"))
     period = None if history is None else history.current
-    health = health_of(status, snapshot.head.generation)
-    if period is None or period.ready is not None or not _start_has_failed(snapshot, status, health):
+    if period is None or period.ready is not None:
         return standing
-    cause = health.problem(Code.FAILED) or health.problem(Code.HELD)
+    status = Status(snapshot.stored.raw)
+    problems = {problem.code: problem for problem in problems_of(status)}
+    if not _start_has_failed(snapshot, status, problems):
+        return standing
+    cause = problems.get(Code.FAILED) or problems.get(Code.HELD)
     reason = _NEXT_REASON.get(standing.reason if standing else "", Reason.MISSED_ONCE)
-    if (obstacle := health.problem(Code.NOT_LAUNCHABLE)) is not None:
+    if (obstacle := problems.get(Code.NOT_LAUNCHABLE)) is not None:
         # That fault is reported by itself, and says nothing about the server.
         if standing is not None and standing.reason != Reason.NOT_LAUNCHABLE:
             return standing
@@ -64,11 +66,11 @@ def _judge_window(snapshot: Snapshot, standing: Condition | None) -> Condition |
     return Condition(ConditionType.START_MISSED, "True", reason, message)
 
 
-def _start_has_failed(snapshot: Snapshot, status: Status, health: Health) -> bool:
+def _start_has_failed(snapshot: Snapshot, status: Status, problems: Mapping[Code, Problem]) -> bool:
     if status.start_requested is None:
         # A hold, the stop or its turn in a set has kept it down.
         return False
-    if health.late or health.problem(Code.FAILED):
+    if Code.LATE in problems or Code.FAILED in problems:
         return True
     # While no manager ran, the server may have joined and left unseen.
     watched = min(snapshot.leading_for, (snapshot.now - status.start_requested).total_seconds())

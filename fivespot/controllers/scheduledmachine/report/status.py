@@ -23,10 +23,11 @@ from fivespot.runtime.objects import ConditionStatus, replace, rfc3339
 
 from ..decide.down import in_words, reference_changed
 from ..decide.late import Timeliness, timeliness
-from ..decide.launchable import launchable, shown_check
+from ..decide.launchable import launchability
 from ..decide.plan import Plan, with_repairs
 from ..decide.protection import kept_for
 from ..observe.snapshot import Child, Snapshot
+from ..observe.stored_status import LaunchCheck
 from .calendar_end import calendar_warning
 from .history import with_history
 from .host import host_fields, host_vacated
@@ -44,6 +45,7 @@ def build_status(snapshot: Snapshot, plan: Plan, times: Timeliness | None = None
     unreadable = _machine_unreadable(snapshot, plan)
     created = snapshot.machine is None and plan.machine is not None
     host = snapshot.host_with(plan.machine) if created else snapshot.host
+    launch = launchability(snapshot, plan)
     status: dict[str, Any] = {
         "phase": plan.phase.value,
         "message": _message(plan, unreadable),
@@ -51,7 +53,7 @@ def build_status(snapshot: Snapshot, plan: Plan, times: Timeliness | None = None
         "inSchedule": plan.verdict.active,
         "ready": None if unreadable else plan.machine is not None and plan.machine.ready,
         "spotSchedule": _spot_schedule(snapshot, plan),
-        **_launch_fields(snapshot, plan),
+        **_launch_fields(plan, launch.check),
         **_workload_fields(snapshot, plan),
         **_control_fields(snapshot, plan),
         **_machine_fields(snapshot, plan, unreadable),
@@ -59,7 +61,7 @@ def build_status(snapshot: Snapshot, plan: Plan, times: Timeliness | None = None
         **_time_fields(plan, times),
         **({} if host is NO_EVIDENCE else host_fields(host)),
         "replacements": _replacements(plan),
-        "conditions": _conditions(snapshot, plan, unreadable, times.condition, host),
+        "conditions": _conditions(snapshot, plan, unreadable, times.condition, launch.condition, host),
     }
     present = {name: value for name, value in status.items() if value is not None}
     return with_history(snapshot, plan, times, present)
@@ -70,9 +72,8 @@ def _carried_over(snapshot: Snapshot, *fields: str) -> dict[str, Any]:
     return {field: snapshot.stored.raw.get(field) for field in fields}
 
 
-def _launch_fields(snapshot: Snapshot, plan: Plan) -> dict[str, Any]:
+def _launch_fields(plan: Plan, check: LaunchCheck | None) -> dict[str, Any]:
     """Return the hash of the last dry runs, and the request that was refused: in this run, or else in those."""
-    check = shown_check(snapshot, plan)
     refused = None if check is None else check.refused
     if plan.phase is Phase.ERROR:
         refused = plan.refused
@@ -207,13 +208,13 @@ def _message(plan: Plan, unreadable: str) -> str:
 
 
 def _reference(snapshot: Snapshot, child: Child) -> dict[str, Any]:
-    api_version = child.resource.api_version
+    api_version, group_kind = child.resource.api_version, child.resource.group_kind
     for template in (snapshot.spec.bootstrap, snapshot.spec.infrastructure):
-        if template is not None and template.group_kind == child.group_kind:
+        if template is not None and template.group_kind == group_kind:
             api_version = f"{template.group_kind.group}/{template.version}"
     return {
         "apiVersion": api_version,
-        "kind": child.group_kind.kind,
+        "kind": group_kind.kind,
         "name": child.head.name,
         "namespace": child.head.namespace,
         "uid": child.head.uid,
@@ -231,7 +232,7 @@ def _spot_schedule(snapshot: Snapshot, plan: Plan) -> dict[str, Any] | None:
 
 
 def _conditions(
-    snapshot: Snapshot, plan: Plan, unreadable: str, late: Condition | None, host: Host
+    snapshot: Snapshot, plan: Plan, unreadable: str, late: Condition | None, launchable: Condition | None, host: Host
 ) -> list[dict[str, Any]]:
     existing = snapshot.stored.raw.get("conditions")
     wanted = [_ready(snapshot, plan), _machine_ready(plan)]
@@ -240,8 +241,8 @@ def _conditions(
         wanted = [replace(unknown, type=ConditionType.READY) if wanted[0].status == "True" else wanted[0], unknown]
     absent: list[str] = [] if snapshot.spec.access else [*WORKLOAD_CONDITIONS]
     wanted += _schedule_conditions(snapshot, plan)
-    if (condition := launchable(snapshot, plan)) is not None:
-        wanted.append(condition)
+    if launchable is not None:
+        wanted.append(launchable)
     moving = not plan.settled and not plan.stalled
     optional = {
         ConditionType.RECONCILING: Condition("Reconciling", "True", plan.reason, plan.message) if moving else None,

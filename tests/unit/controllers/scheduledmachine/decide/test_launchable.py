@@ -12,7 +12,7 @@ from fivespot.api import Phase, Reason
 from fivespot.contract import Resolved
 from fivespot.controllers.scheduledmachine.decide.children import build_embedded
 from fivespot.controllers.scheduledmachine.decide.decision import decide
-from fivespot.controllers.scheduledmachine.decide.launchable import check_due, launch_inputs, launchable, shown_check
+from fivespot.controllers.scheduledmachine.decide.launchable import check_due, launch_inputs, launchability
 from fivespot.controllers.scheduledmachine.observe.others import Others
 from fivespot.controllers.scheduledmachine.observe.snapshot import ChildRole
 from fivespot.controllers.scheduledmachine.observe.stored_status import LaunchCheck
@@ -227,15 +227,15 @@ def checked(status="True"):
 )
 def test_dry_runs_are_sent_and_shown_only_where_the_caches_show_no_obstacle(changes, reason):
     s = snapshot(DOWN, launch_check=checked(), **changes)
-    assert getattr(launchable(s, CLOSED), "reason", None) == reason
-    found = shown_check(s, CLOSED), check_due(snapshot(DOWN, **changes), CLOSED, NOW)
+    assert getattr(launchability(s, CLOSED).condition, "reason", None) == reason
+    found = launchability(s, CLOSED).check, check_due(snapshot(DOWN, **changes), CLOSED, NOW)
     assert found == ((checked(), NOW) if reason == "Checked" else (None, None))
 
 
 @pytest.mark.parametrize("changes", [{}, {"want": Want.INACTIVE}, {"phase": Phase.PENDING}, {"reason": "Other"}])
 def test_only_a_refused_creation_takes_the_place_of_the_dry_runs(changes):
     s, plan = snapshot(launch_check=checked("False")), replace(REFUSED, **changes)
-    found = launchable(s, plan).reason, shown_check(s, plan), check_due(s, plan, NOW)
+    found = launchability(s, plan).condition.reason, launchability(s, plan).check, check_due(s, plan, NOW)
     assert found == (("Checked", checked("False"), minute(10)) if changes else (REFUSED.reason, None, None))
 
 

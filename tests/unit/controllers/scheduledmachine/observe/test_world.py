@@ -15,7 +15,7 @@ from fivespot.controllers.scheduledmachine.observe.stored_status import StoredSt
 from fivespot.controllers.scheduledmachine.observe.world import (
     machine_resource,
     named_kinds,
-    observe,
+    observe_machine,
     see_machine,
     template_resources,
 )
@@ -54,7 +54,7 @@ OURS = obj(uid="b-1", metadata={"annotations": {names.ANNOTATION_UID: UID}})
 
 
 def world(inputs: Cached, *, stored: StoredStatus | None = None) -> World:
-    return observe(inputs, head(), spec(), stored or stored_status(), see_machine(inputs, head(), None))
+    return observe_machine(inputs, head(), spec(), stored or stored_status(), None)
 
 
 def test_the_ordinary_world_is_known_throughout() -> None:
