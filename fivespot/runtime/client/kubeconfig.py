@@ -67,8 +67,7 @@ async def load_kubeconfig(
     selected = await offload.run(select_context, present, context)
     try:
         access, user = await offload.run(_read, selected, present)
-        with anyio.fail_after(_PLUGIN_SECONDS):
-            issued = await _issue(selected, access.server, user, now, offload)
+        issued = await _issue(selected, access.server, user, now, offload)
         return await offload.run(authenticated, access, selected.cluster, user, issued, now)
     except ConfigError as error:
         raise ConfigError(f"{selected.source}: {_redacted(str(error), selected)}") from error
@@ -129,11 +128,13 @@ def _read(selected: KubeconfigContext, present: Sequence[Path]) -> tuple[Access,
 async def _issue(
     selected: KubeconfigContext, server: str, user: Mapping[str, Any], now: datetime, offload: Offload
 ) -> _Issued | None:
-    if user.get("auth-provider"):
-        return _Issued(await id_token(selected, now, offload))
-    if "exec" not in user:
+    # Most users have neither, and anyio's first time limit loads its whole backend.
+    if not user.get("auth-provider") and "exec" not in user:
         return None
-    status = await run_plugin(user["exec"], {**selected.cluster, "server": server}, offload)
+    with anyio.fail_after(_PLUGIN_SECONDS):
+        if user.get("auth-provider"):
+            return _Issued(await id_token(selected, now, offload))
+        status = await run_plugin(user["exec"], {**selected.cluster, "server": server}, offload)
     token, certificate, key, ends = (
         str(status.get(name) or "")
         for name in ("token", "clientCertificateData", "clientKeyData", "expirationTimestamp")
