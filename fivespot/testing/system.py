@@ -10,8 +10,8 @@ from types import TracebackType
 from typing import Any, Final, Self
 
 from fivespot.api import scheduledmachine
-from fivespot.controllers import scheduledmachine as machine_controller
 from fivespot.controllers.scheduledmachine import MachineSettings, Restrictions, Timings
+from fivespot.controllers.scheduledmachine import build as build_machines
 from fivespot.providers.registry import REQUIRED, shipped_provider
 from fivespot.providers.sdk import Provider, build_controller
 from fivespot.runtime import Key, Manager, ManagerSettings, Object
@@ -118,7 +118,7 @@ class EmbeddedSystem:
         :param machine_settings: settings of the machine controller.
         :param holds: what administrators hold back.
         """
-        factories = [partial(machine_controller.build, timings=timings, settings=machine_settings, restrictions=holds)]
+        factories = [partial(build_machines, timings=timings, settings=machine_settings, restrictions=holds)]
         schedules = [partial(build_controller, provider) for provider in self._providers]
         return self.cluster.manager(*factories, *schedules, name=name, settings=settings, controllers=controllers)
 

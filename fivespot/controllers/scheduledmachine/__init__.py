@@ -4,23 +4,28 @@ Start reading at :mod:`.reconciler`. Other packages import from this module alon
 and ``why``, ``doctor`` and the UI observe and decide with its code. None of it is public API.
 """
 
-from .controller import build
+from importlib import import_module
+from typing import TYPE_CHECKING, Any
+
 from .decide.down import deletion_limit, grace_period
 from .decide.plan import Plan
-from .limits.policy_check import PolicyCheck
-from .limits.restrictions import Restrictions
 from .observe.booking import reported_booking
 from .observe.others import reported_others
 from .observe.protocols import Inputs, NamedKind, ObjectReader
-from .observe.servers import server_named
 from .observe.snapshot import Answers, Snapshot
-from .observe.sources import CHILDREN, kinds_of
 from .observe.spec import SpecView, read_duration, read_handback, read_spec
 from .observe.stored_status import read_shortest_grace, read_stored_status
 from .replay import replay_decision
 from .report.steps import describe_step
 from .settings import ActivationLimits, MachineSettings
 from .timings import Timings
+
+if TYPE_CHECKING:
+    from .controller import build
+    from .limits.policy_check import PolicyCheck
+    from .limits.restrictions import Restrictions
+    from .observe.servers import server_named
+    from .observe.sources import CHILDREN, kinds_of
 
 __all__ = [
     "CHILDREN",
@@ -51,3 +56,20 @@ __all__ = [
     "reported_others",
     "server_named",
 ]
+
+_HOMES = {
+    "build": "controller",
+    "PolicyCheck": "limits.policy_check",
+    "Restrictions": "limits.restrictions",
+    "server_named": "observe.servers",
+    "CHILDREN": "observe.sources",
+    "kinds_of": "observe.sources",
+}
+
+if not TYPE_CHECKING:  # or type checkers would take every misspelt name for Any
+
+    def __getattr__(name: str) -> Any:
+        # On first use, so that a command which only repeats a decision does not load the manager.
+        if name not in _HOMES:
+            raise AttributeError(f"module {__name__!r} has no attribute {name!r}")
+        return getattr(import_module(f"{__name__}.{_HOMES[name]}"), name)

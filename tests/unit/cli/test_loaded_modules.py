@@ -206,7 +206,10 @@ async def test_a_manager_that_has_done_everything_once_loads_what_it_uses(tmp_pa
     ("commands", "unneeded"),
     [
         (("report", "tree"), {"pydantic", "fivespot.controllers", "fivespot.forecast"}),
-        (("hold", "why"), {"fivespot.providers.sdk", "fivespot.controllers.scheduledmachineset"}),
+        (
+            ("hold", "why"),
+            {"fivespot.providers.sdk", "fivespot.controllers.scheduledmachineset", "fivespot.runtime.manager"},
+        ),
     ],
 )
 def test_daily_commands_load_what_they_use(commands: tuple[str, ...], unneeded: set[str]) -> None:

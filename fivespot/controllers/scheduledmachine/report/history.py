@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Mapping
-from typing import Any, Final
+from typing import TYPE_CHECKING, Any, Final
 
 from fivespot.api import Reason
 from fivespot.contract.history import read_history
@@ -19,8 +19,10 @@ from fivespot.runtime import Metrics
 
 from ..decide.late import Timeliness
 from ..decide.plan import DeleteMachine, Plan
-from ..observe.record import Record
 from ..observe.snapshot import Snapshot
+
+if TYPE_CHECKING:
+    from ..observe.record import Record
 
 _DRAINING: Final = ("WaitingForPreDrainHook", "DrainingNode", "WaitingForVolumeDetach")
 """Reasons of the Machine's condition Deleting."""
