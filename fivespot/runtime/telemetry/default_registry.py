@@ -17,8 +17,11 @@ _BUILT_IN: Final = ("python_gc_", "python_info")
 """What prometheus_client registers by itself, besides the metrics of the process."""
 _WAIT_SECONDS: Final = 5.0
 """Half of the time that Prometheus gives a scrape by default."""
-_WRONG_THREAD: Final = ("no running event loop", "no current event loop", "in that same thread", "during iteration")
-"""How asyncio, sqlite3 and Python's containers fail when another thread uses them. None has an error class for that."""
+_KEPT_SECONDS: Final = 300.0
+"""How long earlier samples stand in for late ones. Prometheus itself looks back as far."""
+_ATTEMPTS: Final = 5
+_WRONG_THREAD: Final = ("no running event loop", "no current event loop", "in that same thread")
+"""How asyncio and sqlite3 refuse a call from another thread. Neither has an error class for that."""
 
 _log = structlog.get_logger(__name__)
 
@@ -28,7 +31,8 @@ class DefaultRegistry:
 
     def __init__(self) -> None:
         self._collection: asyncio.Future[list[Metric] | None] | None = None
-        self._late = False
+        self._latest: list[Metric] = []
+        self._latest_until = 0.0
 
     def add_to(self, own: list[Metric]) -> list[Metric]:
         """Return the manager's metrics with those of the default registry, whose collectors run in this thread."""
@@ -48,22 +52,23 @@ class DefaultRegistry:
     async def _collect_in_thread(self) -> list[Metric]:
         """Call the collectors in a thread, as prometheus_client's own server does.
 
-        Scrapes share a collection that is under way, so a collector that hangs costs one thread. A result that
-        comes too late for its scrape is served at the next one, unless a new one is in time.
+        Scrapes share a collection that is under way, so a collector that hangs costs one thread.
         """
-        previous: list[Metric] = []
+        loop = asyncio.get_running_loop()
         if self._collection is None or self._collection.done():
-            if self._collection is not None and self._late:
-                previous = self._collection.result() or []
-            self._collection = asyncio.get_running_loop().run_in_executor(DedicatedThreads(), _collect_off_the_loop)
+            self._collection = loop.run_in_executor(DedicatedThreads(), _collect_off_the_loop)
+            self._collection.add_done_callback(self._keep)
         collection = self._collection
         await asyncio.wait([collection], timeout=_WAIT_SECONDS)
-        self._late = not collection.done()
-        if self._late:
+        if not collection.done():
             _log.warning("a collector of the default registry is too slow for the scrape", seconds=_WAIT_SECONDS)
-            return previous
+            return self._latest if loop.time() < self._latest_until else []
         defined = collection.result()
         return self._collect() if defined is None else defined
+
+    def _keep(self, collection: asyncio.Future[list[Metric] | None]) -> None:
+        self._latest = collection.result() or []
+        self._latest_until = collection.get_loop().time() + _KEPT_SECONDS
 
 
 def _merged(own: list[Metric], defined: list[Metric]) -> list[Metric]:
@@ -72,13 +77,16 @@ def _merged(own: list[Metric], defined: list[Metric]) -> list[Metric]:
     return own + [each for each in defined if each.name not in taken and not each.name.startswith(_BUILT_IN)]
 
 
-def _collect_off_the_loop() -> list[Metric] | None:
+def _collect_off_the_loop(attempts: int = _ATTEMPTS) -> list[Metric] | None:
     """Return None if a collector works only in the thread of the event loop."""
     try:
         return list(prometheus_client.REGISTRY.collect())
     except Exception as error:
         if any(text in str(error) for text in _WRONG_THREAD):
             return None
+        # The event loop has changed a container over which a collector was iterating.
+        if isinstance(error, RuntimeError) and "during iteration" in str(error) and attempts > 1:
+            return _collect_off_the_loop(attempts - 1)
         _report(error)
         return []
 
