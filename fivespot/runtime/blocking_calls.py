@@ -78,16 +78,16 @@ class HungCallGuard(msgspec.Struct, frozen=True):
     Only an attempt that the runtime has cut off bars the next one. A function that gives up a call by a time limit of
     its own has decided its outcome itself.
 
+    A key that timed out waiting for a thread is in line for one. Its attempts go on, because they may need none, but
+    time out as soon as they do. Otherwise each retry would hold a worker in vain.
+
     :param wake: called on the loop with the caller's key, when the reason for barring the entry has ended.
     :param limit: the time limit, which tells of a cancellation that the function has swallowed.
-    :param keeps_line: a key that timed out waiting for a thread is barred until its turn. Otherwise each retry would
-        hold a worker in vain.
-    :raises HungCallError: on entry.
+    :raises HungCallError: on entry; and on exit, for an attempt that timed out behind the hung calls of other keys.
     """
 
     wake: Callable[[Key], None] | None
     limit: asyncio.Timeout
-    keeps_line: bool = True
 
     def __enter__(self) -> None:
         if not abandoned_calls or (executor := _executors.get(asyncio.get_running_loop())) is None:
@@ -101,19 +101,24 @@ class HungCallGuard(msgspec.Struct, frozen=True):
                     call.wakes_caller = True
                     call.add_done_callback(self._waker(caller.key))
             cause = "a blocking call of an attempt that was cancelled or timed out still runs in its thread"
-        elif self.keeps_line and caller.bound is not None and executor.is_starved(caller):
-            cause = f"blocking calls that have not returned occupy all {caller.bound.size} threads of the controller"
-        else:
-            return
-        raise HungCallError(f"{cause}, so the next attempt waits; {REMEDY}")
+            raise HungCallError(f"{cause}, so the next attempt waits; {REMEDY}")
+        if executor.is_starved(caller):
+            caller.impatient_limit = self.limit
 
     def __exit__(self, kind: type[BaseException] | None, *_: object) -> None:
         if kind is not asyncio.CancelledError and not (abandoned_calls and self.limit.expired()):
             return
         caller = current_caller.get()
         caller.cut_off = True
-        if caller.starved and caller.key is not None and (executor := _executors.get(asyncio.get_running_loop())):
+        if not caller.starved or caller.key is None or caller.bound is None or not self.limit.expired():
+            return
+        if (executor := _executors.get(asyncio.get_running_loop())) is not None:
             executor.starve(caller, self._waker(caller.key))
+        task = asyncio.current_task()
+        # A second cancellation is that of a stop, which has to pass.
+        if kind is asyncio.CancelledError and task is not None and task.cancelling() == 1:
+            cause = f"blocking calls that have not returned occupy all {caller.bound.size} threads of the controller"
+            raise HungCallError(f"{cause}, so this object waits for its turn; {REMEDY}")
 
     def _waker(self, key: Key) -> Callable[..., None]:
         """Return a function with which any thread has the key run again."""

@@ -7,6 +7,7 @@ ending. Here they count only against their own controller.
 
 from __future__ import annotations
 
+import asyncio
 import os
 import threading
 from collections import OrderedDict
@@ -57,6 +58,7 @@ class Caller(msgspec.Struct):
     :param bound: None for a daemon, which may need a thread for as long as its object exists.
     :ivar cut_off: the runtime has cancelled the attempt, so its function had no say in the outcome.
     :ivar starved: one of its calls never began, because the bound was full and hung calls had a part in that.
+    :ivar impatient_limit: its time limit, if that is to run out as soon as a call has to wait for a thread.
     """
 
     owner: object = None
@@ -64,6 +66,7 @@ class Caller(msgspec.Struct):
     bound: ThreadBound | None = None
     cut_off: bool = False
     starved: bool = False
+    impatient_limit: asyncio.Timeout | None = None
 
 
 _NOBODY: Final = Caller()
@@ -183,6 +186,9 @@ class ThreadPool(futures.ThreadPoolExecutor):
             except RuntimeError:  # no thread can be started
                 self._release(call)
                 raise
+        if not call.has_thread and (limit := call.caller.impatient_limit) is not None:
+            with suppress(RuntimeError):  # the attempt is over
+                limit.reschedule(0)
         return call
 
     def shutdown(self, wait: bool = True, *, cancel_futures: bool = False) -> None:

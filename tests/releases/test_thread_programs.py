@@ -186,7 +186,7 @@ async def test_a_run_may_open_a_client_on_another_loop_in_its_thread(cluster, tm
 
 
 @pytest.mark.parametrize("form", ["timer", "daemon"])
-async def test_a_deletion_waits_for_the_thread_beside_the_runs(cluster, service, form, monkeypatch):
+async def test_a_deletion_waits_for_the_thread_beside_the_runs_without_a_worker(cluster, service, form, monkeypatch):
     # However slow the machine is, the wait must not run out.
     monkeypatch.setattr(f"fivespot.runtime.reconcile.background._{form.upper()}_CALL_SECONDS", int(HANG_SECONDS))
     finalized = threading.Event()

@@ -104,7 +104,9 @@ def count_in_another_cluster(kubeconfig, prepare):
 
 def work_beside_each_object(form, work, clean_up):
     """:param form: ``timer`` or ``daemon``."""
-    declared = controller_for(WIKIS, Wiki, lambda *_: None, finalizer=FINALIZER, finalize=lambda *_: clean_up())
+    declared = controller_for(
+        WIKIS, Wiki, lambda *_: None, finalizer=FINALIZER, finalize=lambda *_: clean_up(), workers=1
+    )
 
     def build(context):
         controller = declared(context)

@@ -124,7 +124,7 @@ class Provider(Generic[Spec]):
         default 60 for an ``async`` decide, else never.
     :param timeout: seconds that one ``async`` decision may take.
     :param workers: concurrent decisions of this kind. Their blocking calls share 32 threads, or this many if you set
-        a higher number.
+        a higher number. A copy by ``dataclasses.replace`` cannot tell 200 from the default.
     :raises ValueError: a name cannot be used, or a number is not positive.
     :raises TypeError: ``spec`` is not a pydantic model, or ``decide`` cannot be called so.
     """

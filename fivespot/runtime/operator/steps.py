@@ -189,7 +189,7 @@ class _Run(Generic[T]):
         overdue = f"{name} did not finish within {self._declared.timeout:g} s"
         try:
             async with limit:
-                with HungCallGuard(self._shared.controller.enqueue, limit, keeps_line=name != "finalize"):
+                with HungCallGuard(self._shared.controller.enqueue, limit):
                     result = function(typed, self._context)
                     result = await result if inspect.isawaitable(result) else result
         except TimeoutError as error:

@@ -45,6 +45,7 @@ class _Started:
     :param early: a change started it, not the object's appearance.
     :param deaf_until: changes until then are taken for the effects of its own work.
     :param abandoned: the object is being deleted, so it is not started again.
+    :param work_ended: done once the user's coroutine has ended. The task may still wait for a blocking call.
     """
 
     identity: tuple[str, int | bytes]
@@ -53,6 +54,11 @@ class _Started:
     deaf_until: float = -math.inf
     stopping: bool = False
     abandoned: bool = False
+    work_ended: asyncio.Future[None] = field(default_factory=asyncio.Future)
+
+    def end_work(self, _task: object = None) -> None:
+        if not self.work_ended.done():
+            self.work_ended.set_result(None)
 
     def stop(self) -> None:
         if not self.stopping:
@@ -139,19 +145,27 @@ class Background:
 
         await self._for_each(informer, "a timer", call, before_deletion, restarts_itself=False)
 
-    async def end_for_deletion(self, key: Key, objects: object, limit: float) -> None:
-        """Wait until the tasks of an object have ended, if ``objects`` shows that it is being deleted."""
+    async def end_for_deletion(self, key: Key, objects: object, limit: float, wake: Callable[[Key], None]) -> bool:
+        """Wait until the work for an object has ended, if ``objects`` shows that it is being deleted.
+
+        :returns: False if a blocking call of that work is still waited for. That takes no worker; ``wake`` follows.
+        """
         obj = objects.get(key) if isinstance(objects, Informer) else None
         if obj is None or not obj.head.deleting:
-            return
+            return True
         # Their own informers may not show the deletion yet.
         found = [each[key] for each in self._started if key in each and each[key].identity[0] == obj.head.uid]
         ending = [each for each in found if not each.abandoned and not each.task.done()]
         for each in ending:
             each.abandoned = True
             each.stop()
-        if ending and (await asyncio.wait([each.task for each in ending], timeout=limit))[1]:
+        if ending and (await asyncio.wait([each.work_ended for each in ending], timeout=limit))[1]:
             _log.warning("the work for a deleted object does not end", controller=self.controller, object=str(key))
+        for each in found:
+            if each.work_ended.done() and not each.task.done():
+                each.task.add_done_callback(lambda _: wake(key))
+                return False
+        return True
 
     async def _for_each(
         self,
@@ -173,10 +187,12 @@ class Background:
 
         async def serve(key: Key) -> None:
             mine = started[key]
+            current_caller.set(Caller(call, key))
             structlog.contextvars.bind_contextvars(namespace=key.namespace, name=key.name)
             try:
                 await self._keep(what, partial(call, key, mine), lambda: self.stopped() or mine.stopping, may_end=True)
             finally:
+                mine.end_work()
                 deleting = mine.abandoned or ((obj := informer.get(key)) is not None and obj.head.deleting)
                 if deleting and not self.stopped():
                     await before_deletion()
@@ -199,6 +215,8 @@ class Background:
                 task = group.create_task(serve(key), name=f"{self.controller} {key}", context=context.copy())
                 task.add_done_callback(partial(sync, key))
                 started[key] = _Started(wanted, task, early=same)
+                # A task that is cancelled before its first step runs none of its code.
+                task.add_done_callback(started[key].end_work)
 
         async with asyncio.TaskGroup() as group:
             self._started.append(started)

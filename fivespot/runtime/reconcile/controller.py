@@ -236,7 +236,7 @@ class Controller:
         """Run a task for each object while the controller runs. It starts again after an error or a new generation.
 
         It has ended before the reconciler runs for an object that is being deleted, unless that takes ``timeout``.
-        A blocking call that this cuts off is waited for too: a daemon's for 5 seconds, and a timer's for 20.
+        A blocking call that was cut off is waited for too: a daemon's for 5 seconds, and a timer's for 20.
         """
         self._beside.append(partial(self._background().daemon, informer, work))
 
@@ -375,8 +375,10 @@ class Controller:
 
     async def _run_key(self, key: Key, writes: RunWrites) -> None:
         self._initial.begin_run(key)
-        if self._per_object is not None:
-            await self._per_object.end_for_deletion(key, self._own_informer, self._run_limit)
+        if (per_object := self._per_object) is not None:
+            may_run = await per_object.end_for_deletion(key, self._own_informer, self._run_limit, self.enqueue)
+            if not may_run:
+                return
         writes.clear()
         brake = self._brake
         if brake is not None:

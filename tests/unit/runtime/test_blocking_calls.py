@@ -192,15 +192,17 @@ async def test_timers_share_the_threads_of_their_controller_and_daemons_do_not(f
 
 
 @pytest.mark.contract("C21")
-async def test_a_thread_that_becomes_free_wakes_one_waiting_object_and_any_can_be_finalized(fivespot_cluster) -> None:
+async def test_a_thread_that_becomes_free_goes_to_one_waiting_object_and_any_can_be_finalized(fivespot_cluster) -> None:
     cluster, source, brief, finalized = await with_note(fivespot_cluster), Source(31), Source(), []
     source.hangs_for.add("stalled")
     brief.hangs_for.add("a")
+    runs = []
 
     async def reconcile(note, context):
-        if context.key != A:
+        runs.append(context.key.name)
+        if note.spec.text == "":
             await source.ask("stalled")
-        elif brief.hangs_for:
+        elif context.key == A and brief.hangs_for:
             await brief.ask("a")
 
     def finalize(note, context):
@@ -212,17 +214,22 @@ async def test_a_thread_that_becomes_free_wakes_one_waiting_object_and_any_can_b
         for number in range(60):
             last = await cluster.client.apply(NOTES, Key("default", f"note-{number:02}"), {"spec": {"text": ""}})
         await asyncio.sleep(200)
-        assert source.calls["stalled"] == 60
+        assert source.hanging == 31
         await cluster.client.delete(NOTES, last.key, uid=last.head.uid)
         await asyncio.sleep(1)
         assert finalized == [last.key.name]
+        suspended = Key("default", "note-58")
+        await cluster.client.patch(NOTES, suspended, merge_patch({"spec": {"text": "needs no thread"}}))
+        await asyncio.sleep(1)
+        assert ready((await cluster.client.get(NOTES, suspended)).decode()["status"])[0] == "True"
 
         source.threads = 32
         brief.release()
         while source.hanging < 32:
             await asyncio.to_thread(int)
-        await asyncio.sleep(200)
-        assert source.calls["stalled"] == 61
+        await cluster.client.apply(NOTES, Key("default", "later"), {"spec": {"text": "needs no thread"}})
+        await asyncio.sleep(1)
+        assert "later" in runs
         source.release()
 
 
