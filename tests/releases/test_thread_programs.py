@@ -161,6 +161,24 @@ async def test_a_gauge_may_need_the_thread_of_the_event_loop():
         assert b"\nwiki_pages " in await Metrics().render_with(InlineOffload())
 
 
+@pytest.mark.virtual_time
+async def test_a_gauge_may_iterate_over_what_the_event_loop_changes():
+    loop, pages, changed = asyncio.get_running_loop(), {"first": ""}, threading.Event()
+
+    def add_a_page():
+        pages["second"] = ""
+        changed.set()
+
+    def words_of(page):
+        if not changed.is_set():
+            loop.call_soon_threadsafe(add_a_page)
+            changed.wait(HANG_SECONDS)
+        return 10
+
+    with programs.gauge_that_iterates(pages, words_of):
+        assert b"\nwiki_pages 20.0\n" in await Metrics().render_with(InlineOffload())
+
+
 async def test_a_run_may_open_a_client_on_another_loop_in_its_thread(cluster, tmp_path):
     async def nothing(request):
         return web.json_response({"kind": "ConfigMapList", "metadata": {"resourceVersion": "1"}, "items": []})

@@ -124,6 +124,10 @@ def gauge_that_needs_the_loop():
     return gauge(lambda: len(asyncio.all_tasks()))
 
 
+def gauge_that_iterates(pages, words_of):
+    return gauge(lambda: sum(words_of(page) for page in pages))
+
+
 def remember_an_order_while_waiting(place_order):
     async def reconcile(wiki, context):
         if not wiki.status.summary:

@@ -3,6 +3,9 @@
 from __future__ import annotations
 
 import asyncio
+import threading
+from collections.abc import Iterator
+from contextlib import contextmanager
 from typing import Final
 
 import prometheus_client
@@ -19,7 +22,7 @@ _WAIT_SECONDS: Final = 5.0
 """Half of the time that Prometheus gives a scrape by default."""
 _KEPT_SECONDS: Final = 300.0
 """How long earlier samples stand in for late ones. Prometheus itself looks back as far."""
-_ATTEMPTS: Final = 5
+_PAUSE_SECONDS: Final = 1.0
 _WRONG_THREAD: Final = ("no running event loop", "no current event loop", "in that same thread")
 """How asyncio and sqlite3 refuse a call from another thread. Neither has an error class for that."""
 
@@ -56,7 +59,7 @@ class DefaultRegistry:
         """
         loop = asyncio.get_running_loop()
         if self._collection is None or self._collection.done():
-            self._collection = loop.run_in_executor(DedicatedThreads(), _collect_off_the_loop)
+            self._collection = loop.run_in_executor(DedicatedThreads(), _collect_off_the_loop, loop)
             self._collection.add_done_callback(self._keep)
         collection = self._collection
         await asyncio.wait([collection], timeout=_WAIT_SECONDS)
@@ -77,18 +80,39 @@ def _merged(own: list[Metric], defined: list[Metric]) -> list[Metric]:
     return own + [each for each in defined if each.name not in taken and not each.name.startswith(_BUILT_IN)]
 
 
-def _collect_off_the_loop(attempts: int = _ATTEMPTS) -> list[Metric] | None:
+def _collect_off_the_loop(loop: asyncio.AbstractEventLoop) -> list[Metric] | None:
     """Return None if a collector works only in the thread of the event loop."""
     try:
-        return list(prometheus_client.REGISTRY.collect())
+        try:
+            return list(prometheus_client.REGISTRY.collect())
+        except RuntimeError as error:
+            if "during iteration" not in str(error):
+                raise
+        # The event loop has changed a container over which a collector was iterating.
+        with _paused(loop):
+            return list(prometheus_client.REGISTRY.collect())
     except Exception as error:
         if any(text in str(error) for text in _WRONG_THREAD):
             return None
-        # The event loop has changed a container over which a collector was iterating.
-        if isinstance(error, RuntimeError) and "during iteration" in str(error) and attempts > 1:
-            return _collect_off_the_loop(attempts - 1)
         _report(error)
         return []
+
+
+@contextmanager
+def _paused(loop: asyncio.AbstractEventLoop) -> Iterator[None]:
+    """Keep the loop of another thread still, but only briefly, because a collector may be waiting for it."""
+    began, ended = threading.Event(), threading.Event()
+
+    def pause() -> None:
+        began.set()
+        ended.wait(_PAUSE_SECONDS)
+
+    loop.call_soon_threadsafe(pause)
+    began.wait(_WAIT_SECONDS)
+    try:
+        yield
+    finally:
+        ended.set()
 
 
 def _report(error: Exception) -> None:
