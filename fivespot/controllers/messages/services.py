@@ -13,7 +13,8 @@ from .urls import UnusableUrl, for_apprise, receivers_query, refusal_of
 from .webhooks import JsonWebhook, Teams
 
 _SMTP: Final = ("mailto", "mailtos")
-_MAIL: Final = (*_SMTP, "o365", "azure")
+_GRAPH: Final = ("o365", "azure")
+_MAIL: Final = (*_SMTP, *_GRAPH)
 _WEBHOOKS: Final = ("json", "jsons", "form", "forms", "xml", "xmls")
 _OURS: Final[dict[str, type[apprise.NotifyBase]]] = {
     **dict.fromkeys(_SMTP, Mail),
@@ -56,6 +57,9 @@ def _instantiate(url: str, scheme: str, asset: apprise.AppriseAsset) -> apprise.
     arguments = url_to_dict(url)  # type: ignore[no-untyped-call]
     if arguments is None:
         return None
+    if scheme in _GRAPH:
+        # As HTML every space would become a no-break space, so that no line wraps and no command can be pasted.
+        arguments.setdefault("format", "text")
     if scheme in _WEBHOOKS:
         _keep_query(url, arguments)
     if ours := _OURS.get(arguments["schema"]):

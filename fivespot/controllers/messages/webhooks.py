@@ -3,11 +3,12 @@
 from __future__ import annotations
 
 import json
+import re
 from collections.abc import Mapping
 from typing import Any, Final
 
 import requests
-from apprise import NotifyBase, NotifyType
+from apprise import NotifyBase, NotifyFormat, NotifyType
 from apprise.plugins.custom_json import NotifyJSON
 from apprise.plugins.workflows import NotifyWorkflows
 from requests.adapters import HTTPAdapter
@@ -15,6 +16,8 @@ from requests.adapters import HTTPAdapter
 from .trust import tls_context
 
 _ACCEPTED: Final = range(200, 300)
+_ESCAPE: Final = re.compile(r"\\\]\\\(|\\(?P<harmless>[-.()!#+=|}]|(?<=[^\W_]\\)_(?=[^\W_]))|\\.")
+"""An escape of Markdown. Within a line, the harmless characters begin no emphasis, link, tag or card function."""
 
 
 class JsonWebhook(NotifyJSON):  # type: ignore[no-untyped-call]
@@ -50,6 +53,8 @@ class Teams(NotifyWorkflows):
         if self.power_automate:
             path = "/powerautomate/automations/direct" + (f"/cu/{self.routing_id}" if self.routing_id else "") + path
         query = {"api-version": self.api_version, "sp": "/triggers/manual/run", "sv": "1.0", "sig": self.signature}
+        if self.notify_format == NotifyFormat.MARKDOWN:
+            title, body = _without_needless_escapes(title), _without_needless_escapes(body)
         card = self.gen_payload(body, title, notify_type)  # type: ignore[no-untyped-call]
         return bool(card) and _call(self, "POST", _url(self, "https", path), card, {}, params=query)
 
@@ -60,6 +65,11 @@ class _Adapter(HTTPAdapter):
     ) -> tuple[dict[str, Any], dict[str, Any]]:
         host, pool = super().build_connection_pool_key_attributes(request, verify, cert)
         return host, {**pool, "ssl_context": tls_context(verify=bool(verify))}
+
+
+def _without_needless_escapes(markdown: str) -> str:
+    """The library escapes all punctuation, and Teams on a phone shows each of those backslashes."""
+    return _ESCAPE.sub(lambda escape: escape["harmless"] or escape[0], markdown)
 
 
 def _url(service: NotifyBase, scheme: str, path: str) -> str:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import html
 import json
 import re
 from datetime import UTC, datetime, timedelta
@@ -13,6 +14,7 @@ import trustme
 from cryptography import x509
 from cryptography.hazmat.primitives import hashes, serialization
 from cryptography.hazmat.primitives.asymmetric import ec
+from markdown_it import MarkdownIt
 
 from fivespot.controllers.messages import smtp
 from fivespot.controllers.messages.delivery import AppriseSender
@@ -135,8 +137,11 @@ async def test_a_request_is_the_one_that_the_library_would_make(authority, url):
         with apprise.Apprise(url).notify(body, message.title, message.tone, body_format="text") as result:
             assert result
     ours, theirs = zip(webhook.paths, webhook.payloads, webhook.headers, strict=True)
-    assert ours[:2] == theirs[:2]
-    assert {**ours[2], "User-Agent": ""} == {**theirs[2], "User-Agent": ""}
+    assert ours[0] == theirs[0]
+    # Only the escapes of Markdown differ.
+    assert json.dumps(ours[1], sort_keys=True) == json.dumps(theirs[1], sort_keys=True).replace("\\\\", "")
+    own = {"User-Agent": "", "Content-Length": ""}
+    assert {**ours[2], **own} == {**theirs[2], **own}
 
 
 @pytest.mark.parametrize(("text", "all_fit"), [("robotics-and-vision-group@example.com", True), ("機" * 120, False)])
@@ -147,3 +152,36 @@ async def test_teams_names_forty_servers_unless_its_size_limit_forbids(authority
     named = set(re.findall(r"gpu\\*-(\d+)", card))
     assert len(card) < 28_000
     assert len(named) == 40 if all_fit else f"and {40 - len(named)} more" in card
+
+
+async def card_texts(authority, text):
+    """Return the title and the body of the card for a server that has this text as its owner, address and cause."""
+    with Webhook(serving(authority)) as teams:
+        assert await send(f"workflows://{teams.address}/flow/{TOKEN}", late(text=text)) == SENT
+    return [block["text"] for block in teams.payloads[0]["attachments"][0]["content"]["body"]]
+
+
+@pytest.mark.parametrize(
+    "text", ["ws-b.lab.test (room #4)!", "jo_ann.o-neil+gpu@example.com", "pid=4096 | 2001:db8::7"]
+)
+async def test_ordinary_text_reaches_teams_without_backslashes(authority, text):
+    title, body = await card_texts(authority, text)
+    assert text in body
+    assert "\\" not in title + body
+
+
+@pytest.mark.contract("G8")
+@pytest.mark.parametrize("text", ["**pay** _now_ a__b__c", r"\*pay\* C:\.x", "~~paid~~ &lt;", "{{TIME(x)}} 1. # -"])
+async def test_users_text_stays_text_in_teams(authority, text):
+    _, body = await card_texts(authority, text)
+    assert "{{" not in body
+    assert MarkdownIt().enable("strikethrough").render(body).count(html.escape(text)) == 3
+
+
+@pytest.mark.parametrize("scheme", ["workflows", "jsons"])
+@pytest.mark.parametrize(("status", "delivered"), [(202, True), (302, False)])
+async def test_a_webhook_may_accept_a_message_for_later(authority, scheme, status, delivered):
+    with Webhook(serving(authority)) as webhook:
+        webhook.status = status
+        assert (await send(f"{scheme}://{webhook.address}/flow/{TOKEN}")).delivered is delivered
+    assert len(webhook.payloads) == 1

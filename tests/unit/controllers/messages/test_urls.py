@@ -18,7 +18,7 @@ from fivespot.controllers.messages.delivery import AppriseSender
 from fivespot.controllers.messages.destinations import Destination
 from fivespot.controllers.messages.services import service_for
 from support.inboxes import MailServer, Webhook
-from support.sending import SENT, TOKEN, send, serving, trust
+from support.sending import SENT, TOKEN, late, send, serving, trust
 
 MANUAL = Path(__file__).parents[4] / "docs" / "operate" / "messages.md"
 PLATFORM = "default12ab.3c.environment.api.powerplatform.com:443"
@@ -166,6 +166,8 @@ async def test_an_owner_alone_is_mailed_through_microsoft_graph(webhook, monkeyp
     _, sent = webhook.payloads
     recipients = {name: value for name, value in sent["message"].items() if name.endswith("Recipients")}
     assert recipients == {"toRecipients": [{"emailAddress": {"address": "o'neil@example.com"}}]}
+    assert sent["message"]["body"]["contentType"] == "Text"
+    assert sent["message"]["body"]["content"].splitlines() == late().body(12_000).splitlines()
 
 
 @pytest.mark.contract("G8")
