@@ -4,8 +4,10 @@ from __future__ import annotations
 
 import json
 import os
+import re
 import shutil
 import sys
+import textwrap
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager
 from pathlib import Path
@@ -17,6 +19,12 @@ from fivespot.runtime import ConfigError
 
 WIDEST: Final = 100
 """Columns beyond which prose is hard to read."""
+_WIDEST_COMMAND: Final = 120
+MOMENT: Final = re.compile(r"[A-Z][a-z]{2} \d{4}-\d\d-\d\d \d\d:\d\d")
+"""The beginning of a time as commands show it."""
+_UNBROKEN: Final = re.compile(rf"{MOMENT.pattern}|\bfivespot [a-z]+(?: (?:-\S+|\S+/\S+))+|\bkubectl -n [^;]+")
+"""A time, or a command within a sentence, which has to be pasted in one piece."""
+_SHELL_WORD: Final = re.compile(r"""(?:'[^']*'|"[^"]*"|\S)+""")
 
 
 def colours() -> bool | None:
@@ -46,6 +54,30 @@ def warn(text: str) -> None:
 def text_width() -> int:
     """The width at which prose on standard output is wrapped."""
     return min(shutil.get_terminal_size().columns, WIDEST) if sys.stdout.isatty() else WIDEST
+
+
+def wrap(text: str, width: int, *, first: str = "", indent: str = "") -> list[str]:
+    """Break prose into lines, but never within a word, a time or a command.
+
+    :param first: goes before the first line, and ``indent`` before the others.
+    """
+    glued = _UNBROKEN.sub(lambda found: found[0].replace(" ", "\0"), text)
+    lines = textwrap.wrap(
+        glued, width, initial_indent=first, subsequent_indent=indent, break_long_words=False, break_on_hyphens=False
+    )
+    return [line.replace("\0", " ") for line in lines] or [first]
+
+
+def command_lines(command: str, indent: str) -> list[str]:
+    """Style a command to be copied. A long one is continued with backslashes, so that a shell still takes it."""
+    lines = [f"{indent}$ {command}"]
+    if len(lines[0]) > _WIDEST_COMMAND:
+        lines = [f"{indent}$"]
+        for word in _SHELL_WORD.findall(command):
+            if len(f"{lines[-1]} {word} \\") > _WIDEST_COMMAND:
+                lines[-1:] = f"{lines[-1]} \\", f"{indent}   "
+            lines[-1] += f" {word}"
+    return [indent + click.style(line.removeprefix(indent), fg="cyan") for line in lines]
 
 
 def table(rows: Sequence[Sequence[str]]) -> str:

@@ -8,9 +8,9 @@ from datetime import UTC, date, datetime, timedelta, timezone
 from functools import partial
 from typing import Final
 
+from fivespot.cli.console import MOMENT
 from fivespot.contract.quoting import INSTANT, QUOTATION
 from fivespot.runtime import ConfigError
-from fivespot.runtime.objects import rfc3339
 from fivespot.schedule import UnknownZone, Zone, load_zone
 from fivespot.schedule.intervals import seconds_of
 
@@ -45,6 +45,20 @@ def read_iso_time(text: str) -> datetime:
     return datetime.fromisoformat(re.sub(" (?=[Z+-])", "", text))
 
 
+def read_typed_time(text: str) -> datetime:
+    """Do as :func:`read_iso_time`, and also read what :func:`moment` writes, so that a time can be pasted.
+
+    :raises ValueError: also if the weekday is not that of the date.
+    """
+    if not MOMENT.match(text):
+        return read_iso_time(text)
+    weekday, _, rest = text.partition(" ")
+    found = read_iso_time(rest)
+    if f"{found:%a}" != weekday:
+        raise ValueError(f"{found.date()} is no {weekday}")
+    return found
+
+
 def read_zone(name: str, option: str = "--timezone") -> Zone:
     """Load the zone of that name.
 
@@ -73,15 +87,26 @@ def at_reading(zone: Zone, reading: datetime) -> datetime:
     return _EPOCH + timedelta(seconds=seconds, microseconds=reading.microsecond)
 
 
+def moment(zone: Zone, instant: datetime) -> str:
+    """``Mon 2027-03-22 08:00``, the time on the zone's wall clock; one that it shows a second time is marked."""
+    shown = local(zone, instant).replace(microsecond=0)
+    again = " (2nd)" * (at_reading(zone, shown.replace(tzinfo=None)) < shown)
+    return f"{shown:%a %Y-%m-%d %H:%M:%S}{again}" if shown.second else f"{shown:%a %Y-%m-%d %H:%M}{again}"
+
+
 def stamp(zone: Zone, instant: datetime) -> str:
-    """Write an instant with the offset of the zone, in a form that ``--until`` and ``--from`` accept."""
-    shown = local(zone, instant)
-    return shown.isoformat(timespec="seconds") if shown.utcoffset() else rfc3339(instant)
+    """Write an instant with the name of its zone, for a line that stands alone."""
+    return f"{moment(zone, instant)} {zone.name}"
+
+
+def zone_note(zone: Zone, shown: str) -> str:
+    """Return the line that ends an output with times; "" for an output without any."""
+    return f"Times are in {zone.name}.\n" if MOMENT.search(shown) else ""
 
 
 def in_zone(zone: Zone, text: str) -> str:
-    """Rewrite the instants in a message as :func:`stamp` does."""
-    return in_one_zone(text, partial(stamp, zone))
+    """Rewrite the instants in a message as :func:`moment` does. The output needs a :func:`zone_note`."""
+    return in_one_zone(text, partial(moment, zone))
 
 
 def in_one_zone(text: str, write: Callable[[datetime], str]) -> str:

@@ -80,12 +80,16 @@ _SEVERITY: Final = {
 
 
 class Problem(NamedTuple):
-    """Something that is wrong. Branch on ``code`` and ``reason``, never on ``message``."""
+    """Something that is wrong. Branch on ``code`` and ``reason``, never on ``message``.
+
+    :param lasting: only a person can end it, although its reason usually passes by itself.
+    """
 
     code: Code
     reason: str
     message: str
     since: datetime | None = None
+    lasting: bool = False
 
     @property
     def severity(self) -> Severity:

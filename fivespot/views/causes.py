@@ -3,36 +3,33 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Iterable
-from typing import NamedTuple
+from collections.abc import Callable, Hashable, Iterable
+from typing import Final, TypeVar
 
-from fivespot.lending.status import HostNote
+from fivespot.contract.quoting import INSTANT
 
-
-class SharedCause(NamedTuple):
-    """A fault, in the words that the first of its hosts has for it."""
-
-    reason: str
-    message: str
-    hosts: list[str]
+_T = TypeVar("_T")
+_PARTICULARS: Final = re.compile(rf"{INSTANT}|(?<=server )(?!is |has )\S+")
 
 
 class CauseKeys:
-    """Gives messages one key if they are equal but for the host's name, which its objects have too."""
+    """Gives messages one key if they are equal but for their instants, and the names of the host and what it has."""
 
     def __init__(self) -> None:
         self._keys: dict[str, str] = {}
 
-    def of(self, host: str, message: str) -> str:
+    def of(self, host: str, message: str, node: str = "") -> str:
         # Equal messages share a key even where a host's name is also a word of the message.
         if message not in self._keys:
-            self._keys[message] = re.sub(rf"(?<![\w.-]){re.escape(host)}(?![\w-])", "", message)
+            own = "|".join(re.escape(name) for name in (node, host) if name)
+            without_own = re.sub(rf"(?<![\w.-])(?:{own})(?:-[0-9a-f]{{8}}[\w.-]*)?(?![\w-])", "*", message)
+            self._keys[message] = _PARTICULARS.sub("*", without_own)
         return self._keys[message]
 
 
-def by_cause(notes: Iterable[HostNote]) -> list[SharedCause]:
-    """Group notes, in the order of their first hosts."""
-    keys, found = CauseKeys(), dict[tuple[str, str], SharedCause]()
-    for name, reason, message in notes:
-        found.setdefault((reason, keys.of(name, message)), SharedCause(reason, message, [])).hosts.append(name)
-    return list(found.values())
+def grouped(items: Iterable[_T], key: Callable[[_T], Hashable]) -> list[list[_T]]:
+    """Group items, in the order of the first of each group."""
+    groups: dict[Hashable, list[_T]] = {}
+    for item in items:
+        groups.setdefault(key(item), []).append(item)
+    return list(groups.values())

@@ -19,12 +19,16 @@ from fivespot.lending.health import PATIENCE, Announced, Health, health_of, with
 from fivespot.lending.kinds import MACHINES, Children, LendableKind, ScheduleId
 from fivespot.lending.owners import Owners, owners_of
 from fivespot.lending.pause import Pause, read_pause
-from fivespot.lending.problems import Code
+from fivespot.lending.problems import Code, Problem
 from fivespot.lending.servers import server_of
 from fivespot.lending.status import Status, mapping_at, read_instant, text_at, value_at
 from fivespot.runtime import Key, Object
 from fivespot.runtime.objects import group_of, rfc3339
-from fivespot.views.wording import address_of, problem_line, receipt_line, verdict_word, whose
+from fivespot.views.causes import grouped
+from fivespot.views.plain_words import plain
+from fivespot.views.troubles import problem_line, problem_word, told_troubles, with_changed_host_id
+from fivespot.views.urgency import Urgency, worst_urgency
+from fivespot.views.wording import address_of, count, listed, natural, receipt_line, verdict_word, whose
 
 _WARNINGS: Final = (
     "SpecWarnings",
@@ -35,6 +39,8 @@ _WARNINGS: Final = (
     "CalendarProvisional",
 )
 """Conditions that ask for attention while they are True."""
+_COUNTS_OF_TROUBLE: Final = (" late", " not confirmed", " not launchable", " missed the last start")
+"""The parts of a set's message that its members tell more exactly: its "late" includes those that are not ready."""
 _MOST_REFERENCES: Final = 256
 _DEEPEST_REFERENCE: Final = 8
 
@@ -118,6 +124,7 @@ class LendingSummary:
     :param pause: its own paused annotation, which may have expired.
     :param reclaims: of every kind, also those that have expired or are still to come.
     :param set_name: of the set that a machine belongs to.
+    :param troubled: the members of a set that are in trouble, the worst first.
     """
 
     kind: LendableKind
@@ -132,6 +139,16 @@ class LendingSummary:
     set_name: str
     owners: Owners
     address: str
+    troubled: tuple[LendingSummary, ...] = ()
+
+    @property
+    def urgency(self) -> Urgency:
+        """That of its worst problem. A set never outranks a host whose owner may lack it."""
+        if self.kind.children is not Children.MEMBERS:
+            return worst_urgency(self.health)
+        if not self.troubled:
+            return max(worst_urgency(self.health), Urgency.FAULT)
+        return Urgency.FAULT if self._own_troubles() else max(self.troubled[0].urgency, Urgency.FAULT)
 
     @property
     def whose(self) -> str:
@@ -171,15 +188,36 @@ class LendingSummary:
 
     def _report(self) -> str:
         """What needs attention and who took it back, else what keeps it as it is, else the controller's message."""
-        message = self.status.message
+        if self.troubled:
+            return "; ".join((*map(problem_line, self._own_troubles()), *self._hosts_in_short()))
+        message = plain(self.status.message)
         if self.health.server_in_use and self.health.settled:
             message = f"its server is not back: {text_at(self.status.raw, 'serverInUseBy')} has it"
-        if troubles := self.health.distinct_troubles:
+        if troubles := told_troubles(self.health):
             return "; ".join(filter(None, (*map(problem_line, troubles), self.taken_back)))
         if self.taken_back:
             return message if message == self.taken_back else f"{self.taken_back}; {message}"
         held = self.health.problem(Code.HELD)
         return held.message if held is not None and not self.kill_switch else message
+
+    def _own_troubles(self) -> list[Problem]:
+        """The troubles of a set that do not merely sum up those of its members."""
+        of_members = {each.reason for member in self.troubled for each in member.health.problems}
+        of_members |= {Reason.HOSTS_IN_TROUBLE, Reason.HANDBACK_NOT_CONFIRMED}
+        troubles = told_troubles(self.health)
+        return [each for each in troubles if each.reason not in of_members or each.code is Code.OUT_OF_DATE]
+
+    def _hosts_in_short(self) -> Iterator[str]:
+        """Name the hosts with the worst trouble, and count the others."""
+
+        def word(member: LendingSummary) -> str:
+            return problem_word(told_troubles(member.health)[0]) or "failed"
+
+        worst, *others = grouped(self.troubled, word)
+        yield f"{word(worst[0])}: {listed([member.name for member in worst])}"
+        yield from (f"{word(group[0])}: {count(len(group), 'host')}" for group in others)
+        if rest := [part for part in self.status.message.split(", ") if part and not part.endswith(_COUNTS_OF_TROUBLE)]:
+            yield ", ".join(rest)
 
     def at(self, now: datetime, schedule: ScheduleSummary | None) -> LendingSummary:
         """Return it with the health that it has at an instant, beside its schedule."""
@@ -188,17 +226,15 @@ class LendingSummary:
         return self if health is self.health else replace(self, health=health)
 
     def with_members(self, members: Iterable[LendingSummary]) -> LendingSummary:
-        """Return a set as late if one of its members is. Its own status counts only those that were reported late.
+        """Return a set with its members in trouble, and as late if one is. Its status has only reported lateness.
 
         :param members: as :meth:`at` returns them.
         """
-        if self.health.late:
-            return self
-        for member in members:
-            if (late := member.health.problem(Code.LATE)) is not None:
-                of_set = late._replace(message=f"{member.name}: {late.message}")
-                return replace(self, health=self.health.with_problem(of_set))
-        return self
+        health, troubled = self.health, worst_first(each for each in members if each.health.trouble is not None)
+        for member in troubled:
+            if not health.late and (late := member.health.problem(Code.LATE)) is not None:
+                health = health.with_problem(late._replace(message=f"{member.name}: {late.message}"))
+        return replace(self, health=health, troubled=tuple(troubled))
 
     def reclaimed(self, now: datetime) -> Reclaim | None:
         """Return the reclaim that is in force."""
@@ -208,31 +244,40 @@ class LendingSummary:
 def summarize(kind: LendableKind, obj: Object) -> LendingSummary:
     """Read an object of a lendable kind."""
     head, body = obj.head, obj.decode(truncate=True)
-    status = Status(body.get("status"))
+    status, server = Status(body.get("status")), server_of(mapping_at(body, "spec"))
     return LendingSummary(
         kind=kind,
         key=obj.key,
         uid=head.uid,
         schedule=kind.schedule_of(head.namespace, body),
         status=status,
-        health=health_of(status, head.generation),
+        health=with_changed_host_id(health_of(status, head.generation), status.unconfirmed, server),
         kill_switch=value_at(body, "spec", "killSwitch") is True,
         pause=read_pause(head.annotations),
         reclaims=tuple(with_emergency(head.annotations)),
         set_name=head.labels.get(names.LABEL_SET, "") if kind is MACHINES else "",
         owners=owners_of(mapping_at(body, "spec")),
-        address=address_of(server_of(mapping_at(body, "spec"))),
+        address=address_of(server),
     )
 
 
-def with_late_members(lendings: Sequence[LendingSummary]) -> list[LendingSummary]:
-    """Return the lendings in their order, with each set late that has a late member among them."""
-    late_by_set: dict[Key, list[LendingSummary]] = {}
+def worst_first(lendings: Iterable[LendingSummary]) -> list[LendingSummary]:
+    """Sort by urgency, then by name. A set follows the hosts that are as urgent as it is."""
+
+    def order(each: LendingSummary) -> tuple[object, ...]:
+        return each.urgency, bool(each.troubled), natural((each.key.namespace, each.name))
+
+    return sorted(lendings, key=order)
+
+
+def sets_with_members(lendings: Sequence[LendingSummary]) -> list[LendingSummary]:
+    """Return the lendings in their order, each set as :meth:`LendingSummary.with_members` returns it."""
+    by_set: dict[Key, list[LendingSummary]] = {}
     for each in lendings:
-        if each.set_name and each.health.late:
-            late_by_set.setdefault(Key(each.key.namespace, each.set_name), []).append(each)
+        if each.set_name:
+            by_set.setdefault(Key(each.key.namespace, each.set_name), []).append(each)
     return [
-        each.with_members(late_by_set.get(each.key, ())) if each.kind.children is Children.MEMBERS else each
+        each.with_members(by_set.get(each.key, ())) if each.kind.children is Children.MEMBERS else each
         for each in lendings
     ]
 

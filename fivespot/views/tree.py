@@ -16,22 +16,24 @@ from fivespot.lending.status import text_at, value_at
 from fivespot.runtime import ApiError, ForbiddenError, GroupKind, Key, Object, Resource
 from fivespot.runtime.objects import group_of
 from fivespot.views.doubts import OtherDoubts
+from fivespot.views.plain_words import plain_but_for_errors
 from fivespot.views.reader import ClusterReader, find_schedule, list_schedules, optional_lendings, set_of
 from fivespot.views.summaries import (
     LendingSummary,
     ScheduleSummary,
     health_json,
+    sets_with_members,
     summarize,
     summarize_cluster_machine,
     summarize_schedule,
-    with_late_members,
 )
+from fivespot.views.urgency import Urgency
 from fivespot.views.wording import natural, stable_word
 
 
 @dataclass(slots=True)
 class Branch:
-    """An object and what depends on it; its fields are those of ``-o json``.
+    """An object and what depends on it; its fields but ``urgency`` are those of ``-o json``.
 
     :param ok: False while it is in transition, missing, or in trouble.
     :param health: the state and problems of a machine, a set or a capacity.
@@ -45,9 +47,11 @@ class Branch:
     detail: str = ""
     children: list[Branch] = field(default_factory=list)
     health: dict[str, Any] | None = None
+    urgency: Urgency = Urgency.NONE
 
     def to_json(self) -> dict[str, Any]:
-        return asdict(self) | {"state": stable_word(self.state)}
+        fields = asdict(self, dict_factory=lambda pairs: {name: value for name, value in pairs if name != "urgency"})
+        return fields | {"state": stable_word(self.state)}
 
 
 _Lendings = list[tuple[LendingSummary, Object]]
@@ -91,7 +95,7 @@ async def _roots(
     for schedule in sorted(named, key=natural):
         roots[schedule], found[schedule] = await _schedule(reader, schedule, now)
     sets: dict[tuple[ScheduleId, Key], Branch] = {}
-    timed = with_late_members([summary.at(now, found[summary.schedule]) for summary, _ in lendings])
+    timed = sets_with_members([summary.at(now, found[summary.schedule]) for summary, _ in lendings])
     for summary, (_, obj) in zip(timed, lendings, strict=True):
         branch = await _lending(reader, summary, obj, doubts)
         parent = roots[summary.schedule]
@@ -101,7 +105,10 @@ async def _roots(
             sets[summary.schedule, summary.key] = branch
         parent.children.append(branch)
     for branch in sets.values():
-        branch.children.sort(key=lambda member: member.ok)
+        branch.children.sort(key=lambda member: (member.urgency, member.ok))
+        branch.urgency = min((member.urgency for member in branch.children), default=branch.urgency)
+    for root in roots.values():
+        root.children.sort(key=lambda lending: lending.urgency)
     return list(roots.values())
 
 
@@ -125,7 +132,7 @@ async def _lending(reader: ClusterReader, summary: LendingSummary, obj: Object, 
     status, health, namespace = summary.status, summary.health, summary.key.namespace
     children = await _machine(reader, obj) if summary.kind.children is Children.MACHINE else []
     children += [
-        Branch(names.KIND, namespace, note.name, "not written", detail=note.message)
+        Branch(names.KIND, namespace, note.name, "not written", detail=note.message, urgency=Urgency.FAULT)
         for note in status.trouble
         if note.reason in (Reason.MEMBER_REFUSED, Reason.MEMBER_NAME_TAKEN)
     ]
@@ -137,8 +144,9 @@ async def _lending(reader: ClusterReader, summary: LendingSummary, obj: Object, 
             Branch(target.kind, namespace, target.name, "scaled" if written else "not scaled", written, detail)
         )
     state, ok = status.phase or "no status", health.as_wanted and health.trouble is None
-    headline = "; ".join(filter(None, (summary.whose, summary.headline)))
-    return Branch(summary.kind.resource.kind, *summary.key, state, ok, headline, children, health_json(health))
+    headline = "; ".join(filter(None, (summary.headline, summary.whose)))
+    kind = summary.kind.resource.kind
+    return Branch(kind, *summary.key, state, ok, headline, children, health_json(health), summary.urgency)
 
 
 async def _machine(reader: ClusterReader, owner: Object) -> list[Branch]:
@@ -155,7 +163,7 @@ async def _machine(reader: ClusterReader, owner: Object) -> list[Branch]:
         return [_foreign(MACHINE_KIND.kind, obj.key), *children]
     if summary.node:
         children.append(Branch("Node", "", summary.node, summary.node_state, summary.node_state == "ready"))
-    detail = view.deleting_message or view.ready_message or clean(view.provider_id, 256)
+    detail = plain_but_for_errors(view.deleting_message) or view.ready_message or clean(view.provider_id, 256)
     return [Branch(MACHINE_KIND.kind, *obj.key, summary.phase, view.ready and not view.deleting, detail, children)]
 
 

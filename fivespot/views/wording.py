@@ -12,28 +12,12 @@ from fivespot.contract import clean
 from fivespot.lending.health import Health
 from fivespot.lending.host_status import UnconfirmedHandback
 from fivespot.lending.owners import Owners
-from fivespot.lending.problems import Code, Problem
 from fivespot.lending.servers import Server, read_server
 from fivespot.runtime.objects import rfc3339
 
 _FROZEN: Final = "frozen"
 _DIGITS: Final = re.compile(r"([0-9]{1,64})")
 _NAMED: Final = 5
-_WORDS: Final = {
-    Code.LATE: ("late", "is late"),
-    Code.UNREADABLE: ("unreadable", "cannot be seen by its controller"),
-    Code.OUT_OF_DATE: ("out of date", "is out of date"),
-    Code.NO_VERDICT: ("no verdict", "gets no verdict from its schedule"),
-    Code.NOT_LAUNCHABLE: ("not launchable", "is not launchable"),
-    Code.WORKLOAD_ACCESS: ("workload cluster", "has trouble in its workload cluster"),
-    Code.HOSTS_IN_TROUBLE: ("hosts in trouble", "has hosts in trouble"),
-    Code.NOT_CONFIRMED: ("not confirmed", "is not confirmed to be back"),
-    Code.AT_RISK: ("will be late", "will be late"),
-    Code.START_MISSED: ("missed its start", "has missed its start"),
-    Code.UNKNOWN_FIELDS: ("not launchable", "is not launchable"),
-}
-"""For each problem a label, and what follows the object's name in a sentence."""
-_NO_WORDS: Final = ("", "is in trouble")
 
 
 def verdict_word(active: bool | None, reason: str, inactive: str = "inactive") -> str:
@@ -44,19 +28,6 @@ def verdict_word(active: bool | None, reason: str, inactive: str = "inactive") -
 def stable_word(word: str, inactive: str = "inactive") -> str:
     """Return the word for ``-o json``, where scripts compare it."""
     return inactive if word == _FROZEN else word
-
-
-def problem_word(code: Code) -> str:
-    """Name a problem in a word or two; "" if its message needs no introduction."""
-    return _WORDS.get(code, _NO_WORDS)[0]
-
-
-def problem_phrase(code: Code) -> str:
-    return _WORDS.get(code, _NO_WORDS)[1]
-
-
-def problem_line(problem: Problem) -> str:
-    return ": ".join(filter(None, (problem_word(problem.code), problem.message)))
 
 
 def receipt_line(health: Health) -> str:

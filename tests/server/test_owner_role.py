@@ -158,7 +158,7 @@ def test_an_owner_uses_the_plugin(lab):
     run("web", "--for=2h", "--now")
     listed = json.loads(run("--list", "--output=json"))
     assert [(each["by"], each["inForce"]) for each in listed] == [("", True), ("cy", True), ("cy", False)]
-    assert "ends no emergency" in run("web", "--end", code=1)
+    assert "ends no emergency" in " ".join(run("web", "--end", code=1).split())
     run("web", "--end", booked["reclaim"]["name"])
     assert lab.annotations() == {"note": "a", THEIRS: expired, ANNOTATION_EMERGENCY: "{}"}
     assert "not yours" in run("db", "--for=2h", code=1)

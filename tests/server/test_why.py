@@ -408,8 +408,8 @@ def test_the_command_connects_by_the_context_and_tells_by_its_exit_code(
         env={**os.environ, "KUBECONFIG": str(kubeconfig)},
     )
     assert (done.returncode, done.stderr) == (0, "")
-    lines = done.stdout.splitlines()
-    assert lines[:2] == [f"{rig.namespace}/web is as wanted: down, outside the schedule", ""]
-    labels = [line.split("  ")[0] for line in lines[2:] if line[0] != " "]
+    answer, details = done.stdout.split("\n\n")
+    assert " ".join(answer.split()) == f"{rig.namespace}/web is as wanted: down, outside the schedule"
+    labels = [line.split("  ")[0] for line in details.splitlines() if not line.startswith((" ", "Times are in "))]
     assert labels == ["Wanted", "Decided by", "Schedule", "State"]
     assert "\x1b" not in done.stdout

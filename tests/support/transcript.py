@@ -20,7 +20,7 @@ _TEXT_BLOCK = re.compile(r"^```text\n(.*?)^```$", re.MULTILINE | re.DOTALL)
 _UID = re.compile(r"\b[0-9a-f]{8}(-[0-9a-f-]{27}|(?=\.))")  # a whole one, or its start in a Node's name
 _VARYING = re.compile(
     r"\d{4}-\d\d-\d\dT[\d:]{8}(Z|[+-]\d\d:\d\d)"  # instants
-    r"|[A-Z][a-z]{2} \d{4}-\d\d-\d\d \d\d:\d\d"
+    r"|[A-Z][a-z]{2} \d{4}-\d\d-\d\d \d\d:\d\d(:\d\d)?( \(2nd\))?"
     r"|\((in [\w ]+|\d+ \w+ ago)\)"
     r"|\d+ s(?= ahead| behind)"
     r"|\b[0-9a-f]{8}(-[0-9a-f-]{27})?\b"  # uids, and names that are made of them

@@ -12,6 +12,7 @@ from fivespot.lending.kinds import LENDABLE, MACHINES, LendableKind, ScheduleId
 from fivespot.lending.server_view import Servers, name_of
 from fivespot.runtime import Change, ChangeType, Key, Resource
 from fivespot.views.doubts import other_doubt
+from fivespot.views.plain_words import plain
 from fivespot.views.summaries import (
     ClusterMachineSummary,
     LendingSummary,
@@ -20,7 +21,8 @@ from fivespot.views.summaries import (
     summarize_cluster_machine,
     summarize_schedule,
 )
-from fivespot.views.wording import problem_word, receipt_line
+from fivespot.views.troubles import problem_word
+from fivespot.views.wording import receipt_line
 
 
 class Board:
@@ -83,13 +85,13 @@ class Board:
         new = rows[change.key] = summarize(kind, change.object)
         status = new.status
         if status.phase and (old is None or (old.status.phase, old.status.reason) != (status.phase, status.reason)):
-            say(status.phase, status.reason, status.message)
+            say(status.phase, status.reason, plain(status.message))
         known = {(each.code, each.reason) for each in old.health.problems} if old is not None else set()
         for each in new.health.troubles:
             # The line about the phase has said the problem that gives Ready its reason.
             if (each.code, each.reason) not in known and each.reason != status.reason:
-                message = "; ".join(filter(None, (new.whose, each.message)))
-                say(problem_word(each.code) or status.phase, each.reason, message)
+                message = "; ".join(filter(None, (new.whose, plain(each.message))))
+                say(problem_word(each) or status.phase, each.reason, message)
         if (receipt := receipt_line(new.health)) and (old is None or receipt_line(old.health) != receipt):
             say(receipt)
         if new.taken_back and (old is None or old.taken_back != new.taken_back):

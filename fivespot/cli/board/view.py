@@ -3,22 +3,23 @@
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Hashable, Sequence
 from contextlib import suppress
 from dataclasses import dataclass
 from datetime import datetime
 from functools import partial
-from typing import Final, Self
+from typing import Final, NamedTuple, Self
 
 from rich.console import Console, Group
 from rich.live import Live
 from rich.text import Text
 
+from fivespot.cli.console import wrap
 from fivespot.cli.zones import in_one_zone
 from fivespot.lending.kinds import Children, LendableKind
-from fivespot.lending.problems import Code
 from fivespot.runtime import Key
-from fivespot.views.summaries import LendingSummary, ScheduleSummary, with_late_members
+from fivespot.views.causes import CauseKeys, grouped
+from fivespot.views.summaries import LendingSummary, ScheduleSummary, sets_with_members, worst_first
 from fivespot.views.wording import count, natural, whose
 
 from .feed import ActivityFeed, Line
@@ -48,6 +49,7 @@ _LEGEND: Final = (
     ("Terminated", "down: the kill switch is on"),
     ("Error", "a step failed; fivespot why NAME says what to do"),
 )
+_MACHINE_HEAD: Final = ("  NAME", "SCHEDULE", "PHASE", "MACHINE", "NODE", "MESSAGE")
 _LINE_STYLES: Final = {"act": "yellow", "saw": "", "note": "dim"}
 _NARROW: Final = 110
 """Width below which columns are left out."""
@@ -57,6 +59,10 @@ _FEED_LINES: Final = 3
 _FIXED_LINES: Final = 5
 """Two table heads, the line between the tables, the marks, and the rule above the feed."""
 _PAGE: Final = 10
+_UNFOLDED: Final = 3
+"""The most rows with one cause that are all shown."""
+_CAUSE_LINES: Final = 2
+"""The most lines below a row, for a cause that does not fit beside it."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -74,6 +80,13 @@ class Frame:
     alert: str = ""
     guide: Sequence[str] = ()
     subtitle: str = ""
+
+
+class _Entry(NamedTuple):
+    """A row of the table, and the further rows that it stands for."""
+
+    row: LendingSummary
+    alike: Sequence[LendingSummary] = ()
 
 
 class BoardView:
@@ -132,8 +145,10 @@ class BoardView:
     def _tables(self, now: datetime, rows: int, *, wide: bool) -> list[Text]:
         schedules = sorted(self._board.schedules.values(), key=lambda row: (not _fails(row, now), natural(row.id)))
         self._now = now
-        machines = self._machines()
-        page_size = max(1, min(len(schedules), max(rows // 3, rows - len(machines))))
+        groups = self._groups()
+        machines = [row for group in groups for row in group]
+        entries = [entry for group in groups for entry in self._folded(group)]
+        page_size = max(1, min(len(schedules), max(rows // 3, rows - len(entries))))
         if self._page * page_size >= len(schedules):
             self._page = 0
         page = schedules[self._page * page_size :][:page_size]
@@ -141,12 +156,8 @@ class BoardView:
 
         # The hosts of a set have rows of their own, so the set's row would count them a second time.
         totals = Counter(_mark(row) for row in machines if row.kind.children is not Children.MEMBERS)
-        in_trouble = sum(_mark(row) == _FAILED for row in machines)
-        fit = max(1, rows - len(page))
-        ranges = _visible_rows(len(machines), in_trouble=in_trouble, cursor=self._cursor(machines), fit=fit)
-        shown = [machines[index] for indexes in ranges for index in indexes]
-        numbers = " and ".join(f"{indexes.start + 1}-{indexes.stop}" for indexes in ranges)
-        part = f"{numbers} of " if len(shown) < len(machines) else ""
+        table, shown = self._machine_table(entries, max(1, rows - len(page)), wide=wide)
+        part = f"{shown} of " if shown < len(machines) else ""
         noun = "machine" if len(machines) == len(self._board.machines) else "row"
         marks = [Text.assemble(mark, f" {totals[mark]} {meaning}") for mark, meaning in _MARKS.items()]
         return [
@@ -156,14 +167,38 @@ class BoardView:
                 wide=wide,
             ),
             Text(more, style="dim"),
-            *_table(
-                ("  NAME", "SCHEDULE", "PHASE", "MACHINE", "NODE", "MESSAGE"),
-                [self._machine(row, wide=wide) for row in shown],
-                wide=wide,
-            ),
+            *table,
             Text("  ") + Text("   ").join(marks),
             self._rule(f"{part}{count(len(machines), noun)}; latest changes"),
         ]
+
+    def _machine_table(self, entries: list[_Entry], fit: int, *, wide: bool) -> tuple[list[Text], int]:
+        """Return a head with at most ``fit`` lines, and the number of machines that those stand for."""
+        troubled = [entry for entry in entries if _mark(entry.row) == _FAILED]
+        cursor = self._cursor([entry.row for entry in entries])
+
+        def layout(below: dict[int, list[str]]) -> tuple[list[int], list[Text]]:
+            room = fit - sum(map(len, below.values()))
+            ranges = _visible_rows(len(entries), in_trouble=len(troubled), cursor=cursor, fit=room)
+            shown = [index for indexes in ranges for index in indexes]
+            cells = [self._machine(entries[index], wide=wide, with_cause=index not in below) for index in shown]
+            return shown, _table(_MACHINE_HEAD, cells, wide=wide)
+
+        # The worst causes that would be cut off get lines of their own, in up to half of the room.
+        shown, (head, *lines) = layout({})
+        below, spare, width = dict[int, list[str]](), (fit - 1) // 2, self._console.width
+        for index, line in zip(shown, lines, strict=True):
+            if index < min(len(troubled), fit // 2) and line.cell_len > width and spare:
+                cause = wrap(self._cause(entries[index].row), max(width, 20), first="    ", indent="    ")
+                most = min(_CAUSE_LINES, spare)
+                below[index] = [*cause[: most - 1], "    " + " ".join(map(str.strip, cause[most - 1 :]))][: len(cause)]
+                spare -= len(below[index])
+        if below:
+            shown, (head, *lines) = layout(below)
+        table = [head]
+        for index, line in zip(shown, lines, strict=True):
+            table += [line, *map(Text, below.get(index, ()))]
+        return table, sum(1 + len(entries[index].alike) for index in shown)
 
     def _schedule(self, row: ScheduleSummary, now: datetime) -> list[Text]:
         board = self._board
@@ -176,14 +211,18 @@ class BoardView:
             Text(in_one_zone(row.problem(now) or row.message, board.local)),
         ]
 
-    def _machine(self, row: LendingSummary, *, wide: bool) -> list[Text]:
-        board, mark = self._board, _mark(row)
+    def _cause(self, row: LendingSummary) -> str:
+        return in_one_zone(row.headline, self._board.local)
+
+    def _machine(self, entry: _Entry, *, wide: bool, with_cause: bool) -> list[Text]:
+        board, row, mark = self._board, entry.row, _mark(entry.row)
         machine = board.cluster_machine(row)
         cursor, style = (">", "reverse") if (row.kind, row.key) == self.selected else (" ", "")
-        message = in_one_zone(row.headline, board.local)
-        if mark == _FAILED and (owners := whose(row.owners, row.address if wide else "")):
-            # A narrow terminal cuts the message off, so the people to be told come first.
-            message = f"{owners}; {message}"
+        # A narrow terminal cuts the message off, so the people to be told come first.
+        who = whose(row.owners, row.address if wide else "") if mark == _FAILED else ""
+        if entry.alike:
+            who = f"and {len(entry.alike)} more like it"
+        message = "; ".join(filter(None, (who, self._cause(row) if with_cause else "")))
         return [
             Text.assemble(mark, cursor, (board.name(row.key.namespace, row.name), style)),
             Text(row.schedule.name),
@@ -203,17 +242,32 @@ class BoardView:
         dash = "-" if self._console.options.ascii_only else "─"
         return Text(f"{dash * 2} {title} ".ljust(self._console.width, dash), style="dim")
 
-    def _machines(self) -> list[LendingSummary]:
-        rows = self._board.rows()
+    def _groups(self) -> list[list[LendingSummary]]:
+        """Return all rows, the worst first. Those in trouble are grouped by its cause, and the others stand alone."""
+        rows, keys = self._board.rows(), CauseKeys()
         if (now := self._now) is not None:
-            rows = with_late_members([row.at(now, self._board.schedules.get(row.schedule)) for row in rows])
-        return sorted(rows, key=lambda row: (_urgency(row), natural((row.key.namespace, row.name))))
+            rows = sets_with_members([row.at(now, self._board.schedules.get(row.schedule)) for row in rows])
+
+        def cause(row: LendingSummary) -> Hashable:
+            if _mark(row) != _FAILED:
+                return row.kind, row.key
+            return row.kind, row.urgency, keys.of(row.key.name, row.headline, row.node)
+
+        return grouped(sorted(worst_first(rows), key=lambda row: _mark(row) != _FAILED), cause)
+
+    def _folded(self, group: list[LendingSummary]) -> list[_Entry]:
+        """Let the first of many rows stand for the others, but for the one under the cursor."""
+        if len(group) <= _UNFOLDED:
+            return [_Entry(row) for row in group]
+        first, *others = group
+        selected = [row for row in others if (row.kind, row.key) == self.selected]
+        return [_Entry(first, [row for row in others if (row.kind, row.key) != self.selected]), *map(_Entry, selected)]
 
     def _cursor(self, machines: Sequence[LendingSummary]) -> int:
         return next((index for index, row in enumerate(machines) if (row.kind, row.key) == self.selected), -1)
 
     def _move(self, step: int) -> None:
-        if machines := self._machines():
+        if machines := [row for group in self._groups() for row in group]:
             row = machines[max(0, min(self._cursor(machines) + step, len(machines) - 1))]
             self.selected = row.kind, row.key
 
@@ -241,12 +295,6 @@ def _visible_rows(total: int, *, in_trouble: int, cursor: int, fit: int) -> list
 
 def _fails(row: ScheduleSummary, now: datetime) -> bool:
     return bool(row.problem(now))
-
-
-def _urgency(row: LendingSummary) -> int:
-    """Rank a row by its most urgent problem: late ones first, and those without trouble last."""
-    trouble = row.health.trouble
-    return len(Code) if trouble is None else list(Code).index(trouble.code)
 
 
 def _mark(row: LendingSummary) -> tuple[str, str]:

@@ -35,7 +35,7 @@ def why(**given: Any) -> None:
     fivespot why tbss/office-hours   a schedule of any kind
     fivespot why scap/gpu-pool       a ScheduledCapacity; sms/lab is a set
     fivespot why --node gpu-17       the machine of a node
-    fivespot why -l rack=r1          a line for each machine with these labels
+    fivespot why -l rack=r1          the machines with these labels, the worst first
     fivespot why --all --watch       all machines, as they change
 
     Exit codes: 0 as wanted, 1 not (yet) as wanted, 2 unknown, or the arguments are wrong. Of several machines the

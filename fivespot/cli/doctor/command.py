@@ -3,11 +3,10 @@
 from __future__ import annotations
 
 import sys
-import textwrap
 from collections import Counter
 from collections.abc import Iterator, Sequence
 from datetime import timedelta
-from typing import Final
+from typing import Final, NamedTuple
 
 import click
 from click.core import ParameterSource
@@ -15,10 +14,10 @@ from click.core import ParameterSource
 from fivespot.cli.cluster.flags import ClusterFlags
 from fivespot.cli.cluster.session import Session
 from fivespot.cli.cluster.zones import zone_of_namespace
-from fivespot.cli.console import colours, echo_json, progress, text_width
-from fivespot.cli.zones import in_zone
+from fivespot.cli.console import colours, command_lines, echo_json, progress, text_width, wrap
+from fivespot.cli.zones import in_zone, zone_note
 from fivespot.schedule import Zone
-from fivespot.views.checks.findings import CheckResult, Severity
+from fivespot.views.checks.findings import CheckResult, Finding, Severity
 from fivespot.views.wording import count
 
 from .checks import CHECK_NAMES, run_checks
@@ -54,32 +53,46 @@ def doctor(
     if output == "json":
         echo_json({"status": str(worst), "checks": [result.to_json() for result in results]})
     else:
-        click.echo("\n".join(_lines(results, text_width(), zone)), color=colours())
+        text = "\n".join(_lines(results, _Page(text_width(), zone))) + "\n"
+        click.echo(text + zone_note(zone, text), nl=False, color=colours())
     sys.exit(int(worst >= (Severity.SKIPPED if strict else Severity.ERROR)))
 
 
-def _lines(results: Sequence[CheckResult], width: int, zone: Zone) -> Iterator[str]:
-    def wrapped(text: str) -> str:
-        text = in_zone(zone, text)
-        parts = textwrap.wrap(text, max(width - len(_INDENT), 30), break_long_words=False, break_on_hyphens=False)
-        return f"\n{_INDENT}".join(parts)
+class _Page(NamedTuple):
+    width: int
+    zone: Zone
 
-    def row(severity: Severity, check: str, text: str, word: str = "") -> str:
-        return f"{click.style(f'{word or severity!s:<9}', fg=_COLOURS[severity])}{check:<12}{wrapped(text)}"
+    def wrapped(self, text: str) -> str:
+        return f"\n{_INDENT}".join(wrap(in_zone(self.zone, text), max(self.width - len(_INDENT), 30)))
 
+    def row(self, severity: Severity, check: str, text: str, word: str = "") -> str:
+        return f"{click.style(f'{word or severity!s:<9}', fg=_COLOURS[severity])}{check:<12}{self.wrapped(text)}"
+
+    def finding(self, check: str, finding: Finding, word: str = "") -> Iterator[str]:
+        yield self.row(finding.severity, check, finding.problem, word)
+        if finding.also:
+            more = f" and {len(finding.also) - _NAMED} more" if len(finding.also) > _NAMED else ""
+            yield _INDENT + self.wrapped(f"Likewise: {'; '.join(finding.also[:_NAMED])}{more}.")
+        if finding.advice:
+            yield _INDENT + self.wrapped(finding.advice)
+        if finding.command:
+            yield from command_lines(finding.command, _INDENT)
+
+
+def _lines(results: Sequence[CheckResult], page: _Page) -> Iterator[str]:
+    """Yield the checks in their order, but first the findings about servers that their owners may lack."""
+    for result in results:
+        for finding in result.findings[:_SHOWN]:
+            if finding.rank.concerns_owner:
+                yield from page.finding(result.name, finding)
     for result in results:
         if not result.findings:
-            yield row(Severity.OK, result.name, result.summary)
-        for finding in (*result.notes[:_SHOWN], *result.findings[:_SHOWN]):
-            yield row(finding.severity, result.name, finding.problem, "note" if finding in result.notes else "")
-            if finding.also:
-                more = f" and {len(finding.also) - _NAMED} more" if len(finding.also) > _NAMED else ""
-                yield _INDENT + wrapped(f"Likewise: {'; '.join(finding.also[:_NAMED])}{more}.")
-            if finding.advice:
-                yield _INDENT + wrapped(finding.advice)
-            if finding.command:
-                # Not wrapped, so that it can be copied.
-                yield _INDENT + click.style(f"$ {finding.command}", fg="cyan")
+            yield page.row(Severity.OK, result.name, result.summary)
+        for finding in result.findings[:_SHOWN]:
+            if not finding.rank.concerns_owner:
+                yield from page.finding(result.name, finding)
+        for note in result.notes[:_SHOWN]:
+            yield from page.finding(result.name, note, "note")
         if hidden := len(result.notes[_SHOWN:]) + len(result.findings[_SHOWN:]):
             yield f"{_INDENT}and {hidden} more; -o json lists all"
     total = Counter(finding.severity for result in results for finding in result.findings)

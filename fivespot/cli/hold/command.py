@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import functools
 import sys
-from collections.abc import Awaitable, Callable, Mapping
+from collections.abc import Awaitable, Callable, Iterator, Mapping
 from typing import Any
 
 import click
@@ -12,11 +12,12 @@ import click
 from fivespot.cli.cluster.flags import FLEET_LIMIT, ClusterFlags
 from fivespot.cli.cluster.selection import Selection
 from fivespot.cli.cluster.session import Session
-from fivespot.cli.console import echo_json, progress
-from fivespot.cli.zones import in_zone
+from fivespot.cli.console import colours, echo_json, progress, text_width, wrap
+from fivespot.cli.zones import in_zone, zone_note
 from fivespot.runtime import ConfigError, Key
 from fivespot.runtime.objects import rfc3339
 from fivespot.schedule import Zone
+from fivespot.views.causes import grouped
 
 from .annotation import Annotator, Outcome, Terms
 from .holds import set_holds
@@ -64,13 +65,28 @@ def _on_machines(noun: str) -> Callable[[Callable[..., _Work]], Callable[..., No
 
 
 def _print(results: list[Outcome], zones: Mapping[Key, Zone], *, dry_run: bool) -> None:
-    for result in results:
-        shown = functools.partial(in_zone, zones[result.machine])
-        click.echo(shown(f"{result.machine} {result.message}{' (dry run)' if dry_run else ''}"), err=result.failed)
-        if result.warning:
-            click.secho(shown(f"  warning: {result.warning}"), fg="yellow")
-        for at, what in result.next:
-            click.echo(shown(f"  {rfc3339(at)}: {what}" if at else f"  {what}"))
+    """Print each outcome once for all machines that have it: first the failures, then those with a warning."""
+    results = sorted(results, key=lambda result: (not result.failed, not result.warning))
+    for same_zone in grouped(results, lambda result: zones[result.machine]):
+        zone, shown = zones[same_zone[0].machine], ""
+        for first, *others in grouped(same_zone, lambda each: (each.message, each.warning, tuple(each.next))):
+            text = "\n".join(_lines(first, others, zone, dry_run=dry_run))
+            click.echo(text, err=first.failed, color=colours())
+            shown += text
+        click.echo(zone_note(zone, shown), nl=False, err=all(result.failed for result in same_zone))
+
+
+def _lines(result: Outcome, others: list[Outcome], zone: Zone, *, dry_run: bool) -> Iterator[str]:
+    def wrapped(text: str, first: str = "  ") -> list[str]:
+        return wrap(in_zone(zone, text), text_width(), first=first, indent="    ")
+
+    yield from wrapped(f"{result.machine} {result.message}{' (dry run)' if dry_run else ''}", first="")
+    if result.warning:
+        yield from (click.style(line, fg="yellow") for line in wrapped(f"warning: {result.warning}"))
+    for at, what in result.next:
+        yield from wrapped(f"{rfc3339(at)}: {what}" if at else what)
+    if others:
+        yield from wrapped(f"Likewise: {', '.join(other.machine.name for other in others)}")
 
 
 @_on_machines("hold")

@@ -26,6 +26,7 @@ from fivespot.views.explanation.explain import explain
 from fivespot.views.explanation.judge import judge_object
 from fivespot.views.explanation.live import LiveInputs
 from fivespot.views.explanation.verdict import Settled
+from fivespot.views.plain_words import plain
 from fivespot.views.summaries import summarize_machine
 
 from .annotation import Annotator, Outcome
@@ -128,7 +129,7 @@ class _Preview:
 def _present_state(status: Status) -> str:
     """Return the controller's message, unless that would only repeat the reclaim which the user has just made."""
     at_rest = status.phase in (Phase.INACTIVE, Phase.DISABLED)
-    return _DOWN if at_rest and status.decided_by in (Want.RECLAIMED, Want.BOOKED) else status.message
+    return _DOWN if at_rest and status.decided_by in (Want.RECLAIMED, Want.BOOKED) else plain(status.message)
 
 
 async def _reported(run: Annotator, written: Object, clock: Clock, patience: float) -> Object | None:

@@ -20,6 +20,7 @@ from fivespot.lending.controls import HOLD, Want
 from fivespot.lending.pause import Pause, read_pause
 from fivespot.runtime import ApiError, Object, TransportError
 from fivespot.runtime.objects import replace, rfc3339
+from fivespot.views.explanation.remedies import ending_needs_force
 from fivespot.views.summaries import summarize_machine
 
 from .annotation import Annotator, Outcome, Terms
@@ -50,7 +51,10 @@ async def set_holds(run: Annotator, terms: Terms | None) -> list[Outcome]:
 
 def _reclaimed(run: Annotator, obj: Object) -> str:
     reclaim = summarize_machine(obj).reclaimed(run.now)
-    return f"; it stays {reclaim} (release ends no reclaim; fivespot reclaim --end {obj.key} does)" if reclaim else ""
+    if reclaim is None:
+        return ""
+    force = " --force" if ending_needs_force(obj.head.annotations, run.now, run.identity.name) else ""
+    return f"; it stays {reclaim} (release ends no reclaim; fivespot reclaim --end {obj.key}{force} does)"
 
 
 async def _caveat(run: Annotator, obj: Object, pause: Pause) -> str:

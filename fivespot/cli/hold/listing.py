@@ -11,7 +11,7 @@ from fivespot.cli.cluster.other_names import claims_of_other_names
 from fivespot.cli.cluster.selection import Selection
 from fivespot.cli.cluster.session import Session
 from fivespot.cli.cluster.zones import zone_for_output
-from fivespot.cli.zones import in_zone
+from fivespot.cli.zones import in_zone, zone_note
 from fivespot.contract.reclaim import Emergency, Reclaim, with_emergency
 from fivespot.runtime import Key
 from fivespot.runtime.objects import rfc3339
@@ -39,6 +39,7 @@ def print_listing(entries: list[Json], zone: Zone) -> None:
     widths = [max(map(len, column)) for column in zip(*rows, strict=True)]
     for row in rows:
         click.echo("  ".join(cell.ljust(width) for cell, width in zip(row, widths, strict=True)).rstrip())
+    click.echo(zone_note(zone, " ".join(map(" ".join, rows))), nl=False)
 
 
 def _entry(machine: Key, reclaim: Reclaim, now: datetime) -> Json:

@@ -18,7 +18,7 @@ from fivespot.cli.cluster.targets import read_target
 from fivespot.cli.cluster.zones import zone_for_input, zone_for_output
 from fivespot.cli.console import echo_json, table, warn
 from fivespot.cli.timeline.live import with_dependencies
-from fivespot.cli.zones import in_zone
+from fivespot.cli.zones import in_zone, zone_note
 from fivespot.contract import clean
 from fivespot.lending.kinds import ScheduleId
 from fivespot.providers.sdk import Override
@@ -189,7 +189,8 @@ def _table(rows: list[dict[str, Any]], zone: Zone) -> str:
         shown = {**row, "active": "on" if row["active"] else "off", "managers": ",".join(row["managers"])}
         shown |= {column: in_zone(zone, str(row[column] or "")) for column in ("from", "until")}
         lines.append(["" if shown[column] is None else clean(str(shown[column]), 256) for column in columns])
-    return table(lines)
+    text = table(lines)
+    return text + zone_note(zone, text)
 
 
 def _run(schedule: str, cluster: ClusterFlags, work: Callable[[Session, LiveSchedule], Awaitable[None]]) -> None:

@@ -6,7 +6,7 @@ from datetime import UTC, datetime, timedelta
 from typing import TYPE_CHECKING, Final
 
 from fivespot.cli.days import read_day_and_time
-from fivespot.cli.zones import at_reading, local, read_iso_time, stamp
+from fivespot.cli.zones import at_reading, local, read_typed_time, stamp
 from fivespot.runtime import ConfigError
 from fivespot.runtime.objects import rfc3339
 from fivespot.schedule import Zone
@@ -87,7 +87,7 @@ def _read(flag: str, text: str, now: datetime, zone: Zone | None, start: datetim
             raise ConfigError(f"{given} can mean today or next week: {remedy}")
         return found
     try:
-        instant = read_iso_time(written)
+        instant = read_typed_time(written)
         if instant.tzinfo is not None:
             return instant.astimezone(UTC)
         return at_reading(_required(zone, given), instant.replace(microsecond=0))

@@ -2,11 +2,8 @@
 
 from __future__ import annotations
 
-from datetime import datetime, timedelta
+from datetime import timedelta
 from typing import TYPE_CHECKING
-
-from fivespot.cli.zones import at_reading, local
-from fivespot.schedule import Zone
 
 if TYPE_CHECKING:  # the report uses these formats without the forecast
     from fivespot.cli.timeline.days import ClockChange, DaySpan
@@ -44,13 +41,6 @@ def change_text(change: ClockChange) -> str:
         f"clock {way} {clock(before % 86_400)} -> {clock(after % 86_400)} "
         f"({offset(change.offsets[0])} -> {offset(change.offsets[1])})"
     )
-
-
-def moment(zone: Zone, instant: datetime) -> str:
-    """``Mon 2027-03-22 08:00``, the time on the zone's wall clock; one that it shows a second time is marked."""
-    shown = local(zone, instant).replace(microsecond=0)
-    again = " (2nd)" * (at_reading(zone, shown.replace(tzinfo=None)) < shown)
-    return f"{shown:%a %Y-%m-%d %H:%M:%S}{again}" if shown.second else f"{shown:%a %Y-%m-%d %H:%M}{again}"
 
 
 def share(part: timedelta, whole: timedelta) -> str:

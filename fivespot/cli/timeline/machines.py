@@ -11,8 +11,7 @@ import click
 from msgspec import structs
 
 from fivespot.api import ConditionType, InvalidObject, names, validate_machine
-from fivespot.cli.timeline.formats import moment
-from fivespot.cli.zones import in_zone
+from fivespot.cli.zones import in_zone, moment
 from fivespot.contract.reclaim import deciding
 from fivespot.controllers.scheduledmachine import reported_booking
 from fivespot.forecast.forecast import Forecast, Interval, Period
@@ -28,7 +27,8 @@ from fivespot.lending.status import Status, mapping_at, text_at, value_at
 from fivespot.runtime import ConfigError, Head
 from fivespot.runtime.objects import group_of, rfc3339
 from fivespot.schedule import Zone
-from fivespot.views.wording import count, length, problem_line
+from fivespot.views.troubles import problem_line
+from fivespot.views.wording import count, length
 
 _ROWS: Final = 31
 _NAMED: Final = 5

@@ -7,7 +7,7 @@ from datetime import UTC, datetime, timedelta
 from typing import Final
 
 from fivespot.cli.days import read_day_and_time
-from fivespot.cli.zones import at_reading, local, read_iso_time, stamp
+from fivespot.cli.zones import at_reading, local, read_typed_time, stamp
 from fivespot.forecast.forecast import Period
 from fivespot.runtime import ConfigError
 from fivespot.schedule import Zone
@@ -51,7 +51,7 @@ def _read(option: str, text: str, zone: Zone, now: datetime, base: datetime) -> 
         elif (found := _RELATIVE.fullmatch(written)) is not None:
             result = _moved(zone, base, found)
         else:
-            instant = read_iso_time(written)
+            instant = read_typed_time(written)
             result = instant.astimezone(UTC) if instant.tzinfo is not None else at_reading(zone, instant)
     except OverflowError:
         raise _out_of_range(option, text) from None

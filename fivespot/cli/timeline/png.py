@@ -12,9 +12,9 @@ from matplotlib.patches import Patch
 
 from fivespot.cli.picture import ACTIVE, FAINT, INK, WARNING, WIDTH, label, picture
 from fivespot.cli.timeline.days import Day, days_of, total
-from fivespot.cli.timeline.formats import moment, offset, share
+from fivespot.cli.timeline.formats import offset, share
 from fivespot.cli.timeline.machines import MachineTimeline
-from fivespot.cli.zones import local
+from fivespot.cli.zones import local, moment
 from fivespot.forecast.forecast import Forecast, Interval, Period
 from fivespot.forecast.overridden import NOT_OVERRIDDEN, OverriddenTimes
 from fivespot.runtime import ConfigError

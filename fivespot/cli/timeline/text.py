@@ -5,7 +5,6 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass
 from datetime import datetime, timedelta
-from functools import partial
 from itertools import groupby
 from typing import Final
 
@@ -13,8 +12,8 @@ import click
 
 from fivespot.cli.console import printable
 from fivespot.cli.timeline.days import Day, days_of, total
-from fivespot.cli.timeline.formats import change_text, moment, share, span_text
-from fivespot.cli.zones import in_one_zone
+from fivespot.cli.timeline.formats import change_text, share, span_text
+from fivespot.cli.zones import in_zone, moment
 from fivespot.forecast.forecast import Forecast, Period
 from fivespot.forecast.margins import margins
 from fivespot.forecast.overridden import NOT_OVERRIDDEN, OverriddenTimes
@@ -218,7 +217,7 @@ def _override_lines(overridden: OverriddenTimes, marks: Marks) -> Iterator[str]:
 
 def _edges(forecast: Forecast, period: Period, zone: Zone) -> Iterator[str]:
     first, last = forecast.initial, forecast.active_at(period.end)
-    why = f" ({in_one_zone(printable(forecast.reason), partial(moment, zone))})" if forecast.reason else ""
+    why = f" ({in_zone(zone, printable(forecast.reason))})" if forecast.reason else ""
     if period.start < period.end:
         yield f"At the start: {_state(first)}{why}."
     following = forecast.next_change(period.end)

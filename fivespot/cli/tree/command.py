@@ -18,7 +18,7 @@ from fivespot.cli.cluster.session import Session
 from fivespot.cli.cluster.targets import read_target
 from fivespot.cli.cluster.zones import zone_for_output
 from fivespot.cli.console import colours, echo_json, shows, table
-from fivespot.cli.zones import in_zone
+from fivespot.cli.zones import in_zone, zone_note
 from fivespot.lending.kinds import ScheduleId
 from fivespot.runtime import ConfigError
 from fivespot.schedule import Zone
@@ -67,7 +67,8 @@ def _render(roots: Sequence[Branch], namespaces: bool, zone: Zone) -> str:
         # Lines that wrap would break the branches.
         room = max(shutil.get_terminal_size().columns - table(rows).index("DETAIL"), _SHORTEST_DETAIL)
         rows = [[*row, detail if len(detail) <= room else f"{detail[: room - 3]}..."] for *row, detail in rows]
-    return table(rows)
+    text = table(rows)
+    return text + zone_note(zone, text)
 
 
 def _rows(branch: Branch, lead: str = "", indent: str = "") -> Iterator[list[str]]:

@@ -71,10 +71,12 @@ class WhyQuery:
                 return [await explain_schedule(session, target.resource, obj, clock.now())]
         machines = await self.selection.machines(session)
         answers: list[tuple[Object, Explanation]] = []
-        doubts = OtherDoubts(session)
+        doubts, user = OtherDoubts(session), None
         for obj, _ in machines:
             evaluated = await judge(session.snapshot, clock, obj.key, capi_version=self.capi_version)
-            answers.append((obj, await with_doubt(explain(evaluated), obj, doubts)))
+            if user is None and (evaluated.snapshot.reclaim or evaluated.snapshot.own_pause):
+                user = await _user_name(session)
+            answers.append((obj, await with_doubt(explain(evaluated, user or ""), obj, doubts)))
             if len(answers) % 100 == 0:
                 step(f"{len(answers)} of {len(machines)} machines")
         return await _within_rights(session, answers)
@@ -128,6 +130,14 @@ class WhyQuery:
                     if str(error) != failure:
                         warn(str(error))
                     answers, failure = [], str(error)
+
+
+async def _user_name(session: Session) -> str:
+    """Return who asks, which decides whether a remedy needs ``--force``; "" if the server does not tell."""
+    try:
+        return (await identity(session.client)).name
+    except FivespotError:
+        return ""
 
 
 async def _within_rights(session: Session, answers: list[tuple[Object, Explanation]]) -> list[Answer]:

@@ -71,7 +71,10 @@ def why(
     if output == "json":
         echo_json(as_json(answers[0]) if query.single else [as_json(answer) for answer in answers])
     else:
-        text = render(answers[0], width=text_width(), zone=zone) if query.single else render_all(answers, zone)
+        width = text_width()
+        text = (
+            render(answers[0], width=width, zone=zone) if query.single else render_all(answers, width=width, zone=zone)
+        )
         click.echo(text, nl=False, color=colours())
     sys.exit(max((EXIT[answer.settled.value] for answer in answers), default=0))
 

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import textwrap
 from collections import Counter
 from collections.abc import Iterator, Sequence
 from datetime import datetime, timedelta
@@ -11,23 +10,26 @@ from typing import Any, Final, NamedTuple
 
 import click
 
-from fivespot.cli.console import WIDEST
-from fivespot.cli.zones import in_zone, stamp
+from fivespot.cli.console import WIDEST, command_lines, wrap
+from fivespot.cli.zones import in_zone, stamp, zone_note
 from fivespot.runtime.objects import rfc3339
 from fivespot.schedule import Zone, load_zone
+from fivespot.views.causes import CauseKeys, grouped
 from fivespot.views.explanation.coming import Next
 from fivespot.views.explanation.document import to_json
 from fivespot.views.explanation.explain import Explanation, ScheduleFacts, Statement
 from fivespot.views.explanation.remedies import right_to_read
-from fivespot.views.explanation.reported import ReportedExplanation
+from fivespot.views.explanation.reported import ReportedExplanation, SharedCause
 from fivespot.views.explanation.schedule import ScheduleExplanation
 from fivespot.views.explanation.verdict import Settled
+from fivespot.views.plain_words import plain_but_for_errors
+from fivespot.views.urgency import Urgency, worst_urgency
 from fivespot.views.wording import count, listed, verdict_word
 
 from .ask import Answer
 
 _LABEL: Final = 11
-_OWNERS: Final = 10
+_OWNERS: Final = 5
 """Hosts of a set whose owners are listed."""
 _NARROWEST: Final = 40
 _COLOURS: Final = {Settled.AS_WANTED: "green", Settled.NOT_AS_WANTED: "yellow", Settled.CANNOT_TELL: "red"}
@@ -44,32 +46,52 @@ def as_json(answer: Answer) -> dict[str, Any]:
 
 
 def render(answer: Answer, *, width: int = WIDEST, zone: Zone | None = None) -> str:
-    """Render an answer, with styles for a terminal. The first line is never wrapped, so that scripts can take it."""
-    page = _Page(width, zone or load_zone("UTC"))
-    lines = [click.style(in_zone(page.zone, answer.headline), bold=True, fg=_COLOURS[answer.settled]), ""]
+    """Render an answer, with styles for a terminal."""
+    page = _Page(max(width, _NARROWEST), zone or load_zone("UTC"))
+    lines = [*_headline(answer, page, bold=True), ""]
     if isinstance(answer, ReportedExplanation):
         lines += _of_reported(answer, page)
     else:
         lines += _of_machine(answer, page) if isinstance(answer, Explanation) else _of_schedule(answer, page)
-    return "\n".join(line.rstrip() for line in lines) + "\n"
+    text = "\n".join(line.rstrip() for line in lines) + "\n"
+    return text + zone_note(page.zone, text)
 
 
-def render_all(answers: Sequence[Answer], zone: Zone) -> str:
-    """Render a line for each answer, those that need attention last, and a total."""
-    fine = [answer for answer in answers if answer.settled is Settled.AS_WANTED]
-    others = [answer for answer in answers if answer.settled is not Settled.AS_WANTED]
-    lines = [*map(_headline, fine + others), f"{len(fine)} of {count(len(answers), 'machine')} as wanted"]
-    return in_zone(zone, "\n".join(lines) + "\n")
+def render_all(answers: Sequence[Answer], *, width: int, zone: Zone) -> str:
+    """Render the headlines of machines, the worst first and each cause once, and a total."""
+    page, keys, lines = _Page(max(width, _NARROWEST), zone), CauseKeys(), []
+    machines = sorted((answer for answer in answers if isinstance(answer, Explanation)), key=_order)
+    for first, *others in grouped(machines, lambda answer: _cause(keys, answer)):
+        lines += _headline(first, page)
+        if others:
+            namespace = first.machine.partition("/")[0]
+            names = ", ".join(answer.machine.removeprefix(f"{namespace}/") for answer in others)
+            lines += wrap(f"Likewise: {names}", page.width, first="  ", indent="    ")
+    fine = sum(answer.settled is Settled.AS_WANTED for answer in answers)
+    text = "\n".join([*lines, f"{fine} of {count(len(answers), 'machine')} as wanted\n"])
+    return text + zone_note(zone, text)
 
 
 def render_change(answer: Answer, *, width: int, zone: Zone, brief: bool) -> str:
     """Render an answer of a watch, with its time."""
     at = click.style(stamp(zone, answer.at), dim=True)
-    return f"{at}  {in_zone(zone, _headline(answer))}" if brief else f"{at}\n{render(answer, width=width, zone=zone)}"
+    if brief:
+        return f"{at}  {click.style(in_zone(zone, answer.headline), fg=_COLOURS[answer.settled])}"
+    return f"{at}\n{render(answer, width=width, zone=zone)}"
 
 
-def _headline(answer: Answer) -> str:
-    return click.style(answer.headline, fg=_COLOURS[answer.settled])
+def _headline(answer: Answer, page: _Page, *, bold: bool = False) -> list[str]:
+    lines = wrap(in_zone(page.zone, answer.headline), page.width, indent="  ")
+    return [click.style(line, bold=bold or None, fg=_COLOURS[answer.settled]) for line in lines]
+
+
+def _order(answer: Explanation) -> tuple[Urgency, bool]:
+    return worst_urgency(answer.health), answer.settled is Settled.AS_WANTED
+
+
+def _cause(keys: CauseKeys, answer: Explanation) -> tuple[object, ...]:
+    said = answer.headline.replace(f" ({answer.whose})", "", 1).replace(answer.machine, "", 1)
+    return *_order(answer), answer.settled, keys.of(answer.machine.partition("/")[2], said, answer.node)
 
 
 def _of_schedule(e: ScheduleExplanation, page: _Page) -> Iterator[str]:
@@ -98,26 +120,34 @@ def _of_reported(e: ReportedExplanation, page: _Page) -> Iterator[str]:
     owners = [f"{name}: {whose}" for name, whose in e.whose.items()]
     if len(owners) > _OWNERS:
         owners[_OWNERS:] = [f"and {len(owners) - _OWNERS} more"]
+    yield from _list(page, "Hosts", [_hosts(cause) for cause in e.causes])
     yield from _list(page, "To tell", owners)
     yield from _wrapped(page, "Schedule", f"{e.subject.schedule.label}: {e.schedule_state}")
     yield from _list(page, "Own hours", [f"{listed(hosts)}: {name}" for name, hosts in e.other_schedules.items()])
-    elsewhere = "\n".join([e.headline, *(cause.message for cause in e.causes)])
+    # The headline has the counts of a set whose hosts are in trouble, in more exact words.
+    counts = e.subject.status.message if e.subject.troubled else ""
+    elsewhere = "\n".join([e.headline, counts, *(cause.message for cause in e.causes)])
     said = [
         f"{each.type}={each.status} ({each.reason})" + (f": {each.message}" if each.message not in elsewhere else "")
         for each in e.subject.status.conditions
     ]
     yield from _list(page, "Reported", said)
-    yield from _list(page, "Hosts", [f"{listed(each.hosts)} ({each.reason}): {each.message}" for each in e.causes])
     yield from _remedies(page, e)
+
+
+def _hosts(cause: SharedCause) -> str:
+    if cause.verbatim:
+        return f"{listed(cause.hosts)} ({cause.reason}): {cause.message}"
+    return f"{cause.hosts[0]} ({cause.reason}): {cause.message}; likewise {listed(cause.hosts[1:])}"
 
 
 def _of_machine(e: Explanation, page: _Page) -> list[str]:
     lines = _wrapped(page, "Wanted", _wanted(e))
     for number, rung in enumerate(e.precedence):
         mark = click.style("*", fg="cyan") if rung.decides else " "
-        lines.append(
-            f"{_label('Decided by' if not number else '')}{mark} {rung.name}: {in_zone(page.zone, rung.state)}"
-        )
+        first, *rest = wrap(f"{rung.name}: {in_zone(page.zone, rung.state)}", page.width - _LABEL - 2)
+        lines.append(f"{_label('Decided by' if not number else '')}{mark} {first}")
+        lines += [f"{_label('')}  {line}" for line in rest]
     lines += _wrapped(page, "Schedule", _schedule(e.schedule, e.at))
     lines += _list(page, "Due now", e.due)
     lines += _wrapped(page, "Then" if e.due else "State", _state(e))
@@ -153,7 +183,7 @@ def _state(e: Explanation) -> str:
         return f"unknown: {e.message}"
     reason = f" ({e.reason})" if e.reason else ""
     node = f"; node {e.node}" if e.node else ""
-    return f"{e.phase}{reason}{node}" + (f": {e.message}" if e.message else "")
+    return f"{e.phase}{reason}{node}" + (f": {plain_but_for_errors(e.message)}" if e.message else "")
 
 
 def _next(entry: Next, at: datetime) -> str:
@@ -176,8 +206,7 @@ def _reported(said: Statement, at: datetime) -> str:
 def _remedies(page: _Page, e: Answer) -> Iterator[str]:
     for number, remedy in enumerate(e.remedies):
         yield from _wrapped(page, "To do" if not number else "", remedy.problem)
-        # On a line of its own and not wrapped, so that it can be copied.
-        yield f"{_label('')}  {click.style(f'$ {remedy.command}', fg='cyan')}"
+        yield from command_lines(remedy.command, " " * (_LABEL + 2))
 
 
 def _unread(e: Explanation) -> Iterator[str]:
@@ -209,9 +238,7 @@ def _list(page: _Page, label: str, items: list[str] | tuple[str, ...]) -> Iterat
 
 
 def _wrapped(page: _Page, label: str, text: str) -> list[str]:
-    wrapped = textwrap.wrap(
-        in_zone(page.zone, text), max(page.width, _NARROWEST) - _LABEL, break_long_words=False, break_on_hyphens=False
-    ) or [""]
+    wrapped = wrap(in_zone(page.zone, text), page.width - _LABEL)
     return [f"{_label(label if not number else '')}{line}" for number, line in enumerate(wrapped)]
 
 

@@ -3,11 +3,12 @@
 from __future__ import annotations
 
 from collections.abc import Hashable
-from dataclasses import asdict, dataclass, field
+from dataclasses import asdict, dataclass, field, replace
 from enum import IntEnum
 from typing import Any, NamedTuple
 
 from fivespot.runtime import FivespotError, ForbiddenError
+from fivespot.views.urgency import Urgency
 
 
 class Severity(IntEnum):
@@ -23,10 +24,14 @@ class Severity(IntEnum):
 
 
 class Cause(NamedTuple):
-    """The key by which faults of one code become one finding, and the name of the object that this one is about."""
+    """The key by which faults of one code become one finding, and the name of the object that this one is about.
+
+    :param urgency: where the severity does not tell it.
+    """
 
     key: Hashable
     subject: object
+    urgency: Urgency | None = None
 
 
 @dataclass(frozen=True, slots=True)
@@ -36,6 +41,7 @@ class Finding:
     :param code: a stable name for scripts.
     :param command: repairs it or shows more; "" where no command does.
     :param also: the further objects that have this fault.
+    :param urgency: as its cause has it; it is not part of the JSON.
     """
 
     severity: Severity
@@ -44,6 +50,16 @@ class Finding:
     advice: str = ""
     command: str = ""
     also: list[str] = field(default_factory=list)
+    urgency: Urgency | None = None
+
+    @property
+    def rank(self) -> Urgency:
+        if self.urgency is not None:
+            return self.urgency
+        return Urgency.FAULT if self.severity is Severity.ERROR else Urgency.WARNING
+
+    def to_json(self, severity: str) -> dict[str, Any]:
+        return {name: value for name, value in asdict(self).items() if name != "urgency"} | {"severity": severity}
 
 
 @dataclass(slots=True)
@@ -75,6 +91,7 @@ class CheckResult:
 
     def _add(self, finding: Finding, cause: Cause | None) -> None:
         if cause is not None:
+            finding = replace(finding, urgency=cause.urgency)
             first = self._by_cause.setdefault((finding.severity, finding.code, cause.key), finding)
             if first is not finding:
                 first.also.append(str(cause.subject))
@@ -93,9 +110,9 @@ class CheckResult:
             self.error("ReadFailed", str(error), advice, "kubectl get --raw '/readyz?verbose'")
 
     def to_json(self) -> dict[str, Any]:
-        findings = [{**asdict(finding), "severity": str(finding.severity)} for finding in self.findings]
+        findings = [finding.to_json(str(finding.severity)) for finding in self.findings]
         summary = "" if findings else self.summary
         shown = {"name": self.name, "status": str(self.severity), "summary": summary, "findings": findings}
         if self.notes:
-            shown["notes"] = [{**asdict(note), "severity": "note"} for note in self.notes]
+            shown["notes"] = [note.to_json("note") for note in self.notes]
         return shown

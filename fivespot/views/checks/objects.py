@@ -2,14 +2,12 @@
 
 from __future__ import annotations
 
-import re
 from collections.abc import Container, Iterator, Sequence
 from datetime import datetime, timedelta
 from typing import Final, Protocol
 
 from fivespot.api import ConditionType
 from fivespot.contract.late import HELD_PAST_CLOSE
-from fivespot.contract.quoting import INSTANT
 from fivespot.lending.health import NOT_UP, PATIENCE, Silent, State
 from fivespot.lending.kinds import MACHINES, Children, LendableKind, ScheduleId
 from fivespot.lending.problems import Code, Problem, Severity
@@ -18,9 +16,12 @@ from fivespot.providers.registry import SHIPPED
 from fivespot.runtime import Object, Resource
 from fivespot.runtime.objects import rfc3339
 from fivespot.views.causes import CauseKeys
+from fivespot.views.plain_words import plain
 from fivespot.views.reader import ClusterReader, list_schedules, optional_lendings, schedule_state
 from fivespot.views.summaries import LendingSummary, ScheduleSummary, summarize, summarize_schedule
-from fivespot.views.wording import count, problem_line
+from fivespot.views.troubles import is_silent_node, problem_line, told_troubles
+from fivespot.views.urgency import urgency_of
+from fivespot.views.wording import count
 
 from .findings import Cause, CheckResult
 from .guard import suggest_guard
@@ -135,7 +136,9 @@ async def check_machines(scope: Scope, result: CheckResult) -> None:
             if each.code is Code.WORKLOAD_ACCESS:
                 advice = f"Emergency reclaim, kata or edits of nodeTaints may not take effect. {advice}"
             obstacle = _obstacle(machine, each)
-            cause = Cause((each.code, causes.of(key.name, each.message), _in_general(machine, obstacle)), key)
+            covered = [each, *(other for other in told_troubles(machine.health) if other.message == obstacle)]
+            said = causes.of(key.name, f"{each.message}; {obstacle}", machine.node)
+            cause = Cause((each.code, said), key, min(map(urgency_of, covered)))
             report(code, _sentence(machine, each), advice, f"fivespot why {key}", cause=cause)
         if machine.pause is not None and machine.pause.until is None:
             advice = "It does not follow its schedule, and uninstalling would hang. If the hold was forgotten:"
@@ -153,6 +156,7 @@ async def check_machines(scope: Scope, result: CheckResult) -> None:
     check_servers(machines, result)
     suggest_guard(machines, result)
     note_missing_reservations(machines, sets, result)
+    result.findings.sort(key=lambda finding: finding.rank)
     if len(reclaimed) > _LISTED:
         reclaimed[_LISTED:] = [f"{len(reclaimed) - _LISTED} more reclaimed"]
     result.summary = "; ".join([f"{count(len(machines), 'machine')}, none failed or stuck", *reclaimed])
@@ -165,7 +169,7 @@ def _machine_findings(machine: LendingSummary, obj: Object, scope: Scope) -> Ite
     since = ready.since or scope.now
     overdue = scope.up_within is not None and scope.now - since >= scope.up_within
     if health.state is State.STARTING and overdue and not explained:
-        message = f"not ready since {rfc3339(since)}: {machine.status.message}"
+        message = f"not ready since {rfc3339(since)}: {plain(machine.status.message)}"
         yield "MachineStuck", Problem(Code.FAILED, ready.reason, message)
         problems = [each for each in problems if each.code is not Code.PENDING]
     for each in problems:
@@ -175,7 +179,7 @@ def _machine_findings(machine: LendingSummary, obj: Object, scope: Scope) -> Ite
 
 def _worth_reporting(lending: LendingSummary, obj: Object) -> list[Problem]:
     """Return the troubles, or else the reason for which it waits. What is being deleted needs no next launch."""
-    troubles = lending.health.distinct_troubles
+    troubles = told_troubles(lending.health)
     # The finding of a late one already says what keeps it.
     obstacles = {obstacle for each in troubles if (obstacle := _obstacle(lending, each))}
     troubles = [each for each in troubles if each.message not in obstacles]
@@ -192,17 +196,11 @@ def _sentence(lending: LendingSummary, problem: Problem) -> str:
 
 def _obstacle(lending: LendingSummary, problem: Problem) -> str:
     """Return what keeps a late one: its problem names the time that was missed, which all hosts of a schedule share."""
-    if problem.code is not Code.LATE:
+    if problem.code is not Code.LATE or is_silent_node(lending.health, problem):
         return ""
     held = lending.health.problem(Code.HELD)
-    message = held.message if held and problem.reason == HELD_PAST_CLOSE else lending.status.message
+    message = held.message if held and problem.reason == HELD_PAST_CLOSE else plain(lending.status.message)
     return "" if message in problem.message else message
-
-
-def _in_general(machine: LendingSummary, message: str) -> str:
-    """Return a message without its instants, and without the names of the host, its node and its objects."""
-    own = "|".join(re.escape(name) for name in (machine.node, machine.key.name) if name)
-    return re.sub(rf"{INSTANT}|(?<![\w.-])(?:{own})(?:-[0-9a-f]{{8}}[\w.-]*)?(?![\w-])", "", message)
 
 
 def _ignored(lending: LendingSummary, obj: Object, now: datetime) -> bool:
@@ -226,7 +224,7 @@ async def _check_others(
         if kind.children is Children.MEMBERS:
             check_set(lending, result)
             continue
-        for each in (each for each in _worth_reporting(lending, obj) if each is not missed):
+        for each in (each for each in _worth_reporting(lending, obj) if each.code is not Code.OUT_OF_DATE):
             report = result.error if each.severity is Severity.ERROR else result.warning
             command, cause = (
                 f"fivespot why {lending.path}",

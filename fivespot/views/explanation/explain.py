@@ -24,8 +24,11 @@ from fivespot.views.explanation.judge import Evaluated
 from fivespot.views.explanation.live import Unread
 from fivespot.views.explanation.remedies import remedies
 from fivespot.views.explanation.verdict import Remedy, Settled
+from fivespot.views.plain_words import plain
 from fivespot.views.summaries import summarize_machine
-from fivespot.views.wording import address_of, problem_phrase, receipt_line, verdict_word, whose
+from fivespot.views.troubles import is_silent_node, problem_phrase, told_troubles, with_changed_host_id
+from fivespot.views.urgency import Urgency, urgency_of
+from fivespot.views.wording import address_of, receipt_line, verdict_word, whose
 
 _TEXT: Final = 2048
 """Bytes of the longest text that is shown; a status message may have half of it."""
@@ -82,6 +85,7 @@ class Explanation:
     :param late: condition Late as the controller reported it, which alone knows the manager's default timeout.
     :param drain_start: with a deadline, when the drain begins or began; ``gone_by`` is the deadline.
     :param kept_by_other_name: another name has its server, and should have returned it.
+    :param whose: its owners and its server, while it is in trouble.
     """
 
     machine: str
@@ -110,10 +114,14 @@ class Explanation:
     drain_start: datetime | None = None
     gone_by: datetime | None = None
     kept_by_other_name: bool = False
+    whose: str = ""
 
 
-def explain(evaluated: Evaluated) -> Explanation:
-    """Explain an evaluation."""
+def explain(evaluated: Evaluated, user: str = "") -> Explanation:
+    """Explain an evaluation.
+
+    :param user: who will run the remedies. Without a name, they are written so that they work for any operator.
+    """
     snapshot = evaluated.snapshot
     plan = evaluated.plan
     ready = _statement(evaluated.status, ConditionType.READY)
@@ -124,6 +132,9 @@ def explain(evaluated: Evaluated) -> Explanation:
     if schedule.active is not None:
         announced = Announced(snapshot.spec.schedule.name, schedule.active, schedule.since, schedule.next_change)
         health = health.at(snapshot.now, announced)
+    spec = mapping_at(evaluated.body, "spec")
+    health = with_changed_host_id(health, evaluated.status.unconfirmed, server_of(spec))
+    owned = whose(owners_of(spec), address_of(server_of(spec))) if health.trouble is not None else ""
     settled = Settled.CANNOT_TELL if doubt else Settled.of(health)
     if settled is Settled.AS_WANTED and _kept_by_other_name(evaluated):
         settled = Settled.NOT_AS_WANTED
@@ -131,7 +142,7 @@ def explain(evaluated: Evaluated) -> Explanation:
     message = plan.message if reported else (evaluated.unanswered or _unreadable(snapshot) or plan.why_waiting)
     machine = snapshot.machine
     late = _late(evaluated, health)
-    headline = clean(_headline(evaluated, None if doubt else health, message), _TEXT)
+    headline = clean(_headline(evaluated, None if doubt else health, plain(message), owned), _TEXT)
     if receipt := receipt_line(health):
         headline = f"{headline}; {receipt}"
     return Explanation(
@@ -153,7 +164,7 @@ def explain(evaluated: Evaluated) -> Explanation:
         next=tuple(coming(evaluated)),
         reported=_reported(evaluated, ready, settled),
         also=(*([late] if late is not None and late.message not in headline else []), *_also(evaluated.status)),
-        remedies=tuple(replace(each, problem=clean(each.problem, _TEXT)) for each in remedies(evaluated)),
+        remedies=tuple(replace(each, problem=clean(each.problem, _TEXT)) for each in remedies(evaluated, user)),
         unread=evaluated.unread,
         at=snapshot.now,
         late=late,
@@ -161,6 +172,7 @@ def explain(evaluated: Evaluated) -> Explanation:
         drain_start=evaluated.status.handback_start,
         gone_by=evaluated.status.handback_deadline,
         kept_by_other_name=_kept_by_other_name(evaluated),
+        whose=owned,
     )
 
 
@@ -220,21 +232,21 @@ def _late(evaluated: Evaluated, health: Health) -> Statement | None:
     return late if late.status == "False" or (late.status == "True" and health.late) else None
 
 
-def _headline(evaluated: Evaluated, health: Health | None, message: str) -> str:
+def _headline(evaluated: Evaluated, health: Health | None, message: str, owned: str) -> str:
     """Sum the machine up in one sentence. ``health`` is None if it cannot be told."""
     snapshot = evaluated.snapshot
     name = f"{snapshot.head.namespace}/{snapshot.head.name}"
     if health is None:
         return f"cannot tell whether {name} is as wanted: {message or _unreadable(snapshot)}"
-    spec = mapping_at(evaluated.body, "spec")
-    if health.trouble is not None and (owned := whose(owners_of(spec), address_of(server_of(spec)))):
-        name = f"{name} ({owned})"
+    name = f"{name} ({owned})" if owned else name
     if health.settled and not health.late:
         return f"{name} {_settled_phrase(evaluated, health)}"
     if snapshot.head.deleting:
         return f"{name} is being deleted: {message}"
-    if (late := health.problem(Code.LATE)) is not None:
-        return f"{name} is late ({late.reason}): {late.message}; now: {message}"
+    for each in told_troubles(health):
+        if each.code is Code.LATE or urgency_of(each) is Urgency.JOBS_MAY_RUN:
+            now = "" if message == each.message or is_silent_node(health, each) else f"; now: {message}"
+            return f"{name} {problem_phrase(each)} ({each.reason}): {each.message}{now}"
     if (missed := health.problem(Code.OUT_OF_DATE)) is not None:
         return f"{name} is {_where(snapshot)} and out of date: {missed.message}"
     return f"{name} {_unsettled_phrase(evaluated, message)}"
@@ -246,9 +258,9 @@ def _settled_phrase(evaluated: Evaluated, health: Health) -> str:
     state = f"{wanted}, and its node {machine.node} is ready" if machine else f"{wanted}, {evaluated.plan.message}"
     if evaluated.holder_key is not None:
         state = f"down, but its server is not back: {evaluated.holder_key} has it"
-    if (trouble := health.trouble) is None:
+    if (trouble := next(iter(told_troubles(health)), None)) is None:
         return f"is {state}" if health.server_in_use else f"is as wanted: {state}"
-    return f"{problem_phrase(trouble.code)}: {trouble.message} (it is {state})"
+    return f"{problem_phrase(trouble)}: {trouble.message} (it is {state})"
 
 
 def _unsettled_phrase(evaluated: Evaluated, message: str) -> str:

@@ -65,8 +65,11 @@ def _remedies(explanation: Explanation, machine: LendingSummary, user: Identity)
         yield Remedy("AskOperator", "to have the cause found, ask an operator to run", f"fivespot why {machine.key}")
     usable = {"ExplainMachine", "ListBookings"}
     if (reclaim := explanation.reclaim) is not None:
-        if owner_may_end(reclaim, machine.owners, user):
+        in_force = (reclaim, *(each for each in machine.reclaims if each.in_force(explanation.at)))
+        if (
+            foreign := next((each for each in in_force if not owner_may_end(each, machine.owners, user)), None)
+        ) is None:
             usable.add("UndoReclaimed")
         else:
-            yield ask_operator_to_end(reclaim, machine.key)
+            yield ask_operator_to_end(foreign, machine.key)
     yield from (remedy for remedy in explanation.remedies if remedy.code in usable)

@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping
+from datetime import datetime
 from string import Template
 from typing import Final
 
@@ -18,16 +19,20 @@ from fivespot.contract import (
 )
 from fivespot.contract.guard import TAKE_BACK_COMMAND
 from fivespot.contract.late import HANDBACK_OVERDUE, NODE_LOST, NOT_READY_IN_TIME, late_reason
+from fivespot.contract.reclaim import read_reclaims
 from fivespot.lending.cluster_api import Known
 from fivespot.lending.controls import CAUSES, Want
 from fivespot.lending.former_names import is_former_name
 from fivespot.lending.health import PATIENCE
+from fivespot.lending.servers import server_of
+from fivespot.lending.status import mapping_at
 from fivespot.providers.shipped import SHIPPED
 from fivespot.runtime import GroupKind, Head
 from fivespot.runtime.objects import rfc3339
 from fivespot.views.explanation.judge import Evaluated
 from fivespot.views.explanation.live import Unread
 from fivespot.views.explanation.verdict import Remedy
+from fivespot.views.troubles import changed_host_id
 from fivespot.views.wording import server_of_handback
 
 _CLUSTERS: Final = "clusters.cluster.x-k8s.io"
@@ -41,14 +46,14 @@ _APPLY: Final = "kubectl apply --server-side -f -"
 _SERVICE_ACCOUNT: Final = f"system:serviceaccount:{names.SYSTEM_NAMESPACE}:5spot-controller"
 
 
-def remedies(evaluated: Evaluated) -> Iterator[Remedy]:
-    """The remedies of an evaluation, the most important first. Commands carry names only."""
+def remedies(evaluated: Evaluated, user: str = "") -> Iterator[Remedy]:
+    """The remedies of an evaluation for a user, the most important first. Commands carry names only."""
     yield from _rights(evaluated)
     if evaluated.holder is not None:
         yield Remedy("ExplainMachine", "to see when its server comes back", f"fivespot why {evaluated.holder.key}")
     yield from _confirmations(evaluated)
-    yield from _decisions(evaluated)
-    yield from _pauses(evaluated)
+    yield from _decisions(evaluated, user)
+    yield from _pauses(evaluated, user)
     yield from _stop(evaluated)
     if not evaluated.snapshot.head.deleting and evaluated.plan.want.by_schedule:
         yield from _schedule(evaluated)
@@ -75,7 +80,9 @@ def _confirmations(evaluated: Evaluated) -> Iterator[Remedy]:
     head = evaluated.snapshot.head
     for handback in evaluated.reported.unconfirmed:
         server = server_of_handback(handback)
-        if handback.silent:
+        if changed_host_id(handback, server_of(mapping_at(evaluated.body, "spec"))):
+            check = f"no join under the new hostID tells anything about {server}, so look at that one"
+        elif handback.silent:
             check = f"this ends when {server} joins again; to end it without that, run fivespot-host status there"
         elif handback.reason == Reason.NO_RECEIPT:
             check = f"run fivespot-host status on {server}, and {TAKE_BACK_COMMAND} if it is still lent"
@@ -100,7 +107,7 @@ def _end_of_take_back(head: Head) -> Remedy:
     return Remedy("ReopenSchedule", advice, f"fivespot tree -n {head.namespace}")
 
 
-def _decisions(evaluated: Evaluated) -> Iterator[Remedy]:
+def _decisions(evaluated: Evaluated, user: str) -> Iterator[Remedy]:
     """Yield the decisions of users that can be reverted."""
     snapshot = evaluated.snapshot
     if snapshot.stored.kept_for:
@@ -131,15 +138,28 @@ def _decisions(evaluated: Evaluated) -> Iterator[Remedy]:
     if evaluated.plan.want is Want.BOOKED and snapshot.booking is not None:
         listing = f"fivespot reclaim {snapshot.head.namespace}/{snapshot.booking.on or snapshot.head.name} --list"
         yield Remedy("ListBookings", "its server is booked; to see the name that --end=NAME takes", listing)
+    yield from _undoing(evaluated, user)
+
+
+def _undoing(evaluated: Evaluated, user: str) -> Iterator[Remedy]:
+    snapshot = evaluated.snapshot
     # A machine that is also disabled would stay down after the end of a reclaim.
     disabled = not snapshot.spec.enabled and evaluated.plan.want in (Want.RECLAIMED, Want.TAKEN_BACK, Want.BOOKED)
     for want in (evaluated.plan.want, *([Want.DISABLED] if disabled else [])):
         if (undo := CAUSES[want].undo) is not None:
             command = Template(undo[1]).substitute(namespace=snapshot.head.namespace, name=snapshot.head.name)
-            yield Remedy(f"Undo{want.value}", undo[0], command)
+            if want is Want.RECLAIMED and ending_needs_force(snapshot.head.annotations, snapshot.now, user):
+                yield Remedy(f"Undo{want.value}", "to end the reclaim, once its author agrees", f"{command} --force")
+            else:
+                yield Remedy(f"Undo{want.value}", undo[0], command)
 
 
-def _pauses(evaluated: Evaluated) -> Iterator[Remedy]:
+def ending_needs_force(annotations: Mapping[str, str], now: datetime, user: str) -> bool:
+    """Whether ``reclaim --end`` would refuse, because a reclaim in force is not this user's."""
+    return any(each.in_force(now) and not (user and each.is_by(user)) for each in read_reclaims(annotations))
+
+
+def _pauses(evaluated: Evaluated, user: str) -> Iterator[Remedy]:
     snapshot = evaluated.snapshot
     if not snapshot.paused:
         return
@@ -154,8 +174,10 @@ def _pauses(evaluated: Evaluated) -> Iterator[Remedy]:
             f"kubectl -n {namespace} patch {_CLUSTERS} {snapshot.spec.cluster} --type=merge {change}",
         )
     if snapshot.own_pause is not None and snapshot.own_pause.by:
+        holder = snapshot.own_pause.by
+        force = "" if holder == user else " --force"
         yield Remedy(
-            "Release", f"it is held by {snapshot.own_pause.by}; to end the hold", f"fivespot release {namespace}/{name}"
+            "Release", f"it is held by {holder}; to end the hold", f"fivespot release {namespace}/{name}{force}"
         )
     elif snapshot.own_pause is not None:
         yield Remedy(

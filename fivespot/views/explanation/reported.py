@@ -5,30 +5,44 @@ from __future__ import annotations
 from contextlib import suppress
 from dataclasses import asdict, dataclass
 from datetime import datetime
-from typing import Any
+from typing import Any, NamedTuple
 
 from fivespot.api import Reason, names
 from fivespot.lending.health import Silent
 from fivespot.lending.kinds import Children
-from fivespot.lending.owner_words import return_problem
-from fivespot.lending.problems import Code
+from fivespot.lending.problems import REMARKS, Code
 from fivespot.lending.status import HostNote
 from fivespot.runtime import ApiError, ConfigError
 from fivespot.runtime.objects import rfc3339
-from fivespot.views.causes import SharedCause, by_cause
+from fivespot.views.causes import CauseKeys, grouped
 from fivespot.views.explanation.verdict import Remedy, Settled
+from fivespot.views.plain_words import plain
 from fivespot.views.reader import ClusterReader, schedule_state, set_of
 from fivespot.views.summaries import LendingSummary, health_json, summarize_machine
-from fivespot.views.wording import stable_word
+from fivespot.views.troubles import problem_line, told_troubles
+from fivespot.views.urgency import Urgency
+from fivespot.views.wording import natural, stable_word
+
+
+class SharedCause(NamedTuple):
+    """A fault, in the words that the first of its hosts has for it.
+
+    :param verbatim: the others have the very same words, and not their own times and addresses.
+    """
+
+    reason: str
+    message: str
+    hosts: list[str]
+    verbatim: bool
 
 
 @dataclass(frozen=True, slots=True)
 class ReportedExplanation:
     """The report of the controller, and the state of the schedule.
 
-    :param causes: what is wrong with the hosts of a set.
+    :param causes: what is wrong with the hosts of a set, the worst first.
     :param other_schedules: the hosts of a set that do not follow its template's schedule, by their own.
-    :param whose: by name, the owners and the address of each host whose return has a problem.
+    :param whose: by name, the owners and the address of each host that its owner may lack.
     """
 
     subject: LendingSummary
@@ -69,7 +83,7 @@ class ReportedExplanation:
                 for each in status.conditions
             ],
             "trouble": [note._asdict() for note in status.trouble],
-            "causes": [cause._asdict() for cause in self.causes],
+            "causes": [{"reason": each.reason, "message": each.message, "hosts": each.hosts} for each in self.causes],
             "remedies": [asdict(remedy) for remedy in self.remedies],
         }
 
@@ -82,7 +96,7 @@ async def explain_reported(reader: ClusterReader, subject: LendingSummary, now: 
     subject = subject.at(now, state.summary).with_members(members)
     health, target, (namespace, name) = subject.health, subject.status.target, subject.key
     fine = health.as_wanted and health.trouble is None
-    causes = by_cause(_host_notes(subject, members))
+    causes = _causes(subject)
     remedies, missed = [], health.problem(Code.OUT_OF_DATE)
     overdue = missed is not None and missed.reason == Silent.SCHEDULE
     if not health.current or (missed is not None and not overdue):
@@ -95,12 +109,18 @@ async def explain_reported(reader: ClusterReader, subject: LendingSummary, now: 
         command = f"kubectl -n {namespace} describe {target.kind.lower()}/{target.name}"
         remedies.append(Remedy("DescribeTarget", "to see the target", command))
     if causes and causes[0].reason != Reason.MEMBER_REFUSED:
-        remedies.append(Remedy("ExplainMachine", "to explain a host", f"fivespot why {namespace}/{causes[0].hosts[0]}"))
+        remedies.append(
+            Remedy(
+                "ExplainMachine",
+                "for the details of the first host, and what to do",
+                f"fivespot why {namespace}/{causes[0].hosts[0]}",
+            )
+        )
     if has_members and not fine:
         command = f"fivespot why -n {namespace} -l {names.LABEL_SET}={name}"
-        remedies.append(Remedy("ExplainMembers", "for a line about each host", command))
+        remedies.append(Remedy("ExplainMembers", "to see all hosts", command))
     other_schedules = _hosts_by_own_schedule(subject, members)
-    whose = {member.name: member.whose for member in members if member.whose and return_problem(member.health)}
+    whose = {member.name: member.whose for member in subject.troubled if member.whose and member.urgency.concerns_owner}
     return ReportedExplanation(subject, now, state.word, tuple(causes), tuple(remedies), other_schedules, whose)
 
 
@@ -120,13 +140,35 @@ async def _read_members(reader: ClusterReader, subject: LendingSummary, now: dat
     return []
 
 
-def _host_notes(subject: LendingSummary, members: list[LendingSummary]) -> list[HostNote]:
-    """Return the notes of the set's status, and one for each further member in trouble: status names 20 at most."""
-    notes = {note.name: note for note in subject.status.trouble}
-    for member in members:
-        troubles = member.health.distinct_troubles
-        noted = notes.get(member.name)
-        # The set has only the most urgent problem, such as lateness, and not what causes it.
-        if troubles and (noted is None or noted.reason == troubles[0].reason):
-            notes[member.name] = HostNote(member.name, troubles[0].reason, "; ".join(each.message for each in troubles))
-    return list(notes.values())
+def _causes(subject: LendingSummary) -> list[SharedCause]:
+    keys, nodes = CauseKeys(), {member.name: member.node for member in subject.troubled}
+    groups = grouped(
+        _host_notes(subject), lambda note: (note.reason, keys.of(note.name, note.message, nodes.get(note.name, "")))
+    )
+    return [
+        SharedCause(
+            notes[0].reason,
+            notes[0].message,
+            [note.name for note in notes],
+            verbatim=all(note.message == notes[0].message for note in notes),
+        )
+        for notes in groups
+    ]
+
+
+def _host_notes(subject: LendingSummary) -> list[HostNote]:
+    """Return a note for each member in trouble, and those that only the set can make, the worst first.
+
+    The set's status names 20 hosts at most, and of each only one problem.
+    """
+    notes: dict[str, tuple[Urgency, HostNote]] = {}
+    for note in subject.status.trouble:
+        urgency = Urgency.NONE if note.reason in REMARKS else Urgency.FAULT
+        notes[note.name] = urgency, note._replace(message=plain(note.message))
+    for member in subject.troubled:
+        troubles, noted = told_troubles(member.health), notes.get(member.name)
+        repeats_member = noted is None or any(noted[1].reason == each.reason for each in member.health.problems)
+        if repeats_member or member.urgency.concerns_owner:
+            message = "; ".join(map(problem_line, troubles))
+            notes[member.name] = member.urgency, HostNote(member.name, troubles[0].reason, message)
+    return [note for _, note in sorted(notes.values(), key=lambda entry: (entry[0], natural([entry[1].name])))]

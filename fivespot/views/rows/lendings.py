@@ -28,9 +28,11 @@ from fivespot.lending.status import Status, read_instant
 from fivespot.runtime import Head, Key, Object
 from fivespot.runtime.errors import ProtocolError
 from fivespot.runtime.objects import share
+from fivespot.views.plain_words import plain
+from fivespot.views.troubles import with_changed_host_id
 from fivespot.views.wording import address_of
 
-from .model import CapacityRow, MachineRow, RowProblem, RowReclaim, seconds, stamp, text
+from .model import CapacityRow, MachineRow, RowProblem, RowReclaim, seconds, shortened, stamp, text
 from .overdue import first_missed_deadline
 from .past import past
 
@@ -93,6 +95,7 @@ def read_lending(obj: Object, kind: LendableKind, now: datetime) -> tuple[Machin
     if kind.children is Children.MACHINE:
         name = name_from(head, server_named(obj), situation.own.switches, status)
         make_row = _machine(spec, situation.terms, _reclaims(head.annotations, status, now), name.server)
+        health = with_changed_host_id(health, status.unconfirmed, name.server)
     else:
         make_row = _capacity(kind, status)
         # A capacity is resized at the close itself, and knows neither reclaims nor holds.
@@ -111,7 +114,7 @@ def read_lending(obj: Object, kind: LendableKind, now: datetime) -> tuple[Machin
         schedule=share(f"{text(reference.get('kind'))}/{text(reference.get('name'))}"),
         set=head.labels.get(names.LABEL_SET, ""),
         past=past(status.raw.get("history")),
-        message=_shortened(_message(kind, status, health, held)),
+        message=shortened(plain(_message(kind, status, health, held))),
         disabled=not spec.enabled or "keptFor" in status.raw,
         cause=share(cause),
         pinned="Paused" if freeze and not head.deleting else share(_LABELS.get(cause, cause)),
@@ -196,13 +199,12 @@ def _problem_fields(health: Health) -> dict[str, Any]:
     lateness = late or health.problem(Code.AT_RISK)
     obstacle = health.problem(Code.NOT_LAUNCHABLE)
     by_urgency = dict.fromkeys((*health.troubles, *health.problems))
-    problems = (RowProblem(each.code, each.severity.name.lower(), _shortened(each.message)) for each in by_urgency)
     return {
-        "problems": tuple(problems),
-        "obstacle": _shortened(obstacle.message) if obstacle else "",
+        "problems": tuple(map(RowProblem.of, by_urgency)),
+        "obstacle": shortened(obstacle.message) if obstacle else "",
         "late": text(late.reason) if late else "",
         "late_since": stamp(lateness and lateness.since),
-        "lateness": _shortened(lateness.message) if lateness else "",
+        "lateness": shortened(lateness.message) if lateness else "",
     }
 
 
@@ -302,8 +304,3 @@ def _entered(status: Status, health: Health) -> datetime | None:
     if health.state is State.GRACE:
         return status.shutdown_requested
     return _since(status, health) or status.condition(ConditionType.MACHINE_READY).since
-
-
-def _shortened(message: str) -> str:
-    """Return a message as one line; a long one loses its middle, because the cause comes last."""
-    return message if len(message) <= 320 else f"{message[:120]} … {message[-197:]}"

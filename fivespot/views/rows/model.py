@@ -10,7 +10,10 @@ import msgspec
 
 from fivespot.contract import clean
 from fivespot.lending.owners import Owners
+from fivespot.lending.problems import Problem
 from fivespot.lending.status import read_instant
+from fivespot.views.plain_words import plain
+from fivespot.views.urgency import urgency_of
 
 from .past import NO_PAST
 
@@ -30,11 +33,18 @@ class Removed(_Row, frozen=True, tag="removed"):
 
 
 class RowProblem(msgspec.Struct, frozen=True, gc=False):
-    """A :class:`~fivespot.lending.problems.Problem`."""
+    """A :class:`~fivespot.lending.problems.Problem`, with its :class:`~fivespot.views.urgency.Urgency`."""
 
     code: str
     severity: str
     text: str
+    reason: str
+    urgency: int
+
+    @classmethod
+    def of(cls, problem: Problem) -> RowProblem:
+        severity, message = problem.severity.name.lower(), shortened(plain(problem.message))
+        return cls(problem.code, severity, message, text(problem.reason), urgency_of(problem).value)
 
 
 class RowReclaim(msgspec.Struct, frozen=True, gc=False, omit_defaults=True):
@@ -215,6 +225,11 @@ Row: TypeAlias = MachineRow | ScheduleRow | RowOutlook | RowForecast | Removed
 def text(value: object) -> str:
     """Return one printable line of at most 320 bytes; "" for anything but a string."""
     return clean(value, 320) if isinstance(value, str) else ""
+
+
+def shortened(message: str) -> str:
+    """Return a message as one line; a long one loses its middle, because the cause comes last."""
+    return message if len(message) <= 320 else f"{message[:120]} … {message[-197:]}"
 
 
 def seconds(value: object) -> int | None:

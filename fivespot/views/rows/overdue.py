@@ -38,7 +38,7 @@ def row_at(row: MachineRow, schedule: Row | None, now: datetime) -> MachineRow:
         )
     problems = tuple(each for each in row.problems if each.code != Code.OUT_OF_DATE)
     if (missed := awaited.missed(announced, now)) is not None:
-        problems += (RowProblem(missed.code, missed.severity.name.lower(), missed.message),)
+        problems += (RowProblem.of(missed),)
     return row if problems == row.problems else msgspec.structs.replace(row, problems=problems)
 
 
@@ -67,7 +67,7 @@ def _with_unreported_lateness(row: MachineRow, now: datetime) -> MachineRow:
     if late is None:
         return row
     others = (each for each in row.problems if each.code not in (Code.LATE, Code.AT_RISK))
-    problems = (RowProblem(late.code, late.severity.name.lower(), late.message), *others)
+    problems = (RowProblem.of(late), *others)
     return msgspec.structs.replace(
         row, problems=problems, late=late.reason, late_since=row.due_back, lateness=late.message
     )

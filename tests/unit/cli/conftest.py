@@ -10,6 +10,7 @@ from dataclasses import replace
 import pytest
 from structlog.testing import capture_logs
 
+from fivespot.apiserver.verbs import reviews
 from fivespot.cli.cluster import flags
 from fivespot.runtime import Connection
 from fivespot.testing.system import EmbeddedSystem
@@ -17,6 +18,7 @@ from fivespot.testing.virtual_time import VirtualTimeLoop
 from harness.providers import provider_crd
 from simulation.fleet import SWITCHES
 from support.rig import Rig, in_memory
+from unit.cli.lab import OWNERS, running_lab
 from unit.cli.obstacles import THIRD_PARTY
 
 _numbers = itertools.count()
@@ -62,3 +64,30 @@ def rig(running: tuple[asyncio.Runner, EmbeddedSystem], monkeypatch: pytest.Monk
     rig.create()
     rig.wait(30)
     return rig
+
+
+@pytest.fixture
+def lab(monkeypatch):
+    """A lab without servers, in which commands run as its first owner."""
+    stop = asyncio.Event()
+
+    async def host():
+        async with running_lab(runner) as running:
+            started.set_result(running)
+            await stop.wait()
+
+    async def connect(**_):
+        return started.result().rig.cluster.connect("cli")
+
+    monkeypatch.setitem(reviews._USER, "username", OWNERS[0])
+    monkeypatch.setattr(flags, "connect", connect)
+    monkeypatch.setattr(
+        flags.ClusterFlags, "run", lambda self, work, limit=flags.LIMIT: runner.run(self._connected(work, limit))
+    )
+    with capture_logs(), asyncio.Runner(loop_factory=VirtualTimeLoop) as runner:
+        loop = runner.get_loop()
+        started = loop.create_future()
+        task = loop.create_task(host())
+        yield loop.run_until_complete(started)
+        stop.set()
+        loop.run_until_complete(task)

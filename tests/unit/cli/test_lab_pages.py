@@ -2,46 +2,13 @@
 
 from __future__ import annotations
 
-import asyncio
-
 import pytest
-from structlog.testing import capture_logs
 
-from fivespot.apiserver.verbs import reviews
-from fivespot.cli.cluster import flags
-from fivespot.testing.virtual_time import VirtualTimeLoop
 from support.transcript import DOCS, compare_text, is_updating
-from unit.cli.lab import OWNERS, running_lab
+from unit.cli.lab import OWNERS
 
 HEALTHY = {}
 NEVER_JOINS = {"create": "Never"}
-
-
-@pytest.fixture
-def lab(monkeypatch):
-    """A lab without servers, in which commands run as its first owner."""
-    stop = asyncio.Event()
-
-    async def host():
-        async with running_lab(runner) as running:
-            started.set_result(running)
-            await stop.wait()
-
-    async def connect(**_):
-        return started.result().rig.cluster.connect("cli")
-
-    monkeypatch.setitem(reviews._USER, "username", OWNERS[0])
-    monkeypatch.setattr(flags, "connect", connect)
-    monkeypatch.setattr(
-        flags.ClusterFlags, "run", lambda self, work, limit=flags.LIMIT: runner.run(self._connected(work, limit))
-    )
-    with capture_logs(), asyncio.Runner(loop_factory=VirtualTimeLoop) as runner:
-        loop = runner.get_loop()
-        started = loop.create_future()
-        task = loop.create_task(host())
-        yield loop.run_until_complete(started)
-        stop.set()
-        loop.run_until_complete(task)
 
 
 def test_a_server_is_booked_freed_and_taken_back(lab):

@@ -82,10 +82,12 @@ def test_doctor_reports_each_trouble_with_its_severity(seen):
             expected = troubles(branch["health"]) or [e for e in branch["health"]["problems"] if e["code"] == "Pending"]
             if expected and expected[0]["code"] == "Late":
                 # What keeps it is said in the same finding.
-                expected[1:] = [each for each in expected[1:] if each["message"] not in findings[0]["problem"]]
-            severities = [each["severity"].replace("note", "warning") for each in expected]
-            assert [each["severity"] for each in findings] == severities
-            assert all(e["message"] in found["problem"] for e, found in zip(expected, findings, strict=True))
+                [late] = (each["problem"] for each in findings if expected[0]["message"] in each["problem"])
+                expected[1:] = [each for each in expected[1:] if each["message"] not in late]
+            assert len(findings) == len(expected)
+            for each in expected:
+                [severity] = (found["severity"] for found in findings if each["message"] in found["problem"])
+                assert severity == each["severity"].replace("note", "warning")
 
 
 @pytest.mark.contract("B4.10")

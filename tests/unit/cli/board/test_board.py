@@ -173,16 +173,29 @@ def test_of_a_fleet_the_failed_machines_come_first_and_keys_reach_the_rest(told:
 @pytest.mark.parametrize("failed", [2, 25])
 def test_trouble_stays_on_a_small_screen_wherever_the_cursor_is(told: Told, failed: int) -> None:
     for number in range(40):
-        told.see(SCHEDULED_MACHINES, f"m-{number:02}", status={"phase": "Error" if number < failed else "Active"})
+        status = {"phase": "Error" if number < failed else "Active", "message": f"cause {number}"}
+        told.see(SCHEDULED_MACHINES, f"m-{number:02}", status=status)
     for number in range(40):
         shown = picture(told, keys=DOWN * (number + 1))
         assert f">m-{number:02}" in shown
         assert re.findall(r"^![ >](m-\d+)", shown, re.MULTILINE)[:2] == ["m-00", "m-01"]
 
 
+@pytest.mark.parametrize("height", [18, 24])
+def test_rows_with_one_cause_share_a_line_and_the_cursor_reaches_each(told: Told, height: int) -> None:
+    for number in range(12):
+        status = {"phase": "Error", "message": f"{'a long way ' * 6}to the cause of m-{number:02}"}
+        told.see(SCHEDULED_MACHINES, f"m-{number:02}", status=status)
+    shown = picture(told, height=height)
+    assert re.findall(r"^![ >](m-\d+)", shown, re.MULTILINE) == ["m-00"]
+    assert all(text in " ".join(shown.split()) for text in ("11 more", "to the cause of m-00", "! 12 in trouble"))
+    for number in range(12):
+        assert f">m-{number:02}" in picture(told, height=height, keys=DOWN * (number + 1))
+
+
 def test_a_late_server_is_shown_even_if_other_trouble_would_fill_the_screen(told: Told) -> None:
     for number in range(39):
-        told.see(SCHEDULED_MACHINES, f"m-{number}", status={"phase": "Error"})
+        told.see(SCHEDULED_MACHINES, f"m-{number}", status={"phase": "Error", "message": f"cause {number}"})
     told.see(SCHEDULED_MACHINES, "m-39", status={"phase": "ShuttingDown", "conditions": conditions(Late="True")})
     assert "! m-39" in picture(told)
 

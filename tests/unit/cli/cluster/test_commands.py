@@ -202,7 +202,7 @@ def test_a_live_timeline_reads_grants_and_feeds_in_the_namespace_of_the_source(r
 def test_a_future_that_cannot_be_computed_is_answered_with_the_status(rig: Rig) -> None:
     rig.of(THIRD_PARTY, "ebb").add({})
     rig.of(THIRD_PARTY, "ebb").patch(status={"active": True, "nextTransitionTime": "2026-01-06T00:00:00Z"})
-    assert rig.refusal("timeline tide/ebb").endswith("Tide/ebb says: active until 2026-01-06T00:00:00Z")
+    assert rig.refusal("timeline tide/ebb").endswith("Tide/ebb says: active until Tue 2026-01-06 00:00 UTC")
 
 
 def test_the_board_picks_up_a_kind_that_is_installed_later(rig: Rig) -> None:

@@ -108,8 +108,8 @@ class Lab:
         opinions = {
             "why": rig.run("why desk").exit_code == 1,
             "why of the set": rig.run("why sms/lab").exit_code == 1,
-            "tree": "not confirmed" in rig.run("tree desk").stdout,
-            "timeline": "Not confirmed" in rig.run("timeline sms/lab").stdout,
+            "tree": bool(re.search("not confirmed|silent:", rig.run("tree desk").stdout)),
+            "timeline": bool(re.search("Not confirmed|Silent:", rig.run("timeline sms/lab").stdout)),
             "doctor": [each["code"] for each in self.doctor()["findings"]] == ["NotConfirmed"],
             "board": _MARKS[_mark(summary)] == "in trouble",
             "set": rig.of(SETS, "lab").status.get("notConfirmed") == 1,
@@ -264,7 +264,7 @@ def test_every_view_keeps_the_cause_of_a_missed_start_by_day(rig, lab):
         "timeline sms/lab",
         f"doctor -n {rig.namespace} --check machines",
     ):
-        assert "reached over SSH" in " ".join(rig.run(view).stdout.split()), view
+        assert "off or unreachable" in " ".join(rig.run(view).stdout.split()), view
     move_to_another_server(rig)
     lab.until(66)
     assert rig.json("why desk")["health"]["problems"] == []

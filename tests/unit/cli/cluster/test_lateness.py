@@ -12,6 +12,7 @@ from fivespot.runtime import Key
 from fivespot.runtime.objects import rfc3339
 from fivespot.testing.clusterapi.workload import set_node_ready
 from fivespot.testing.faults import Fail, Rule
+from fivespot.views.plain_words import plain
 from fivespot.views.rows import lending_row
 from fivespot.views.summaries import summarize_machine
 from simulation.fleet import SCHEDULED_MACHINES, SWITCHES
@@ -205,7 +206,7 @@ def test_the_timeout_of_the_machine_decides_and_no_command_has_its_own(
     rig.wait(70 if reason else 1900)
     codes = ["MachineStuck"] if reason else []
     assert opinions(rig, "slow") == {"why": reason, "doctor": codes, "board": bool(reason), "ui": reason or ""}
-    assert ("is late" in rig.json("why slow")["headline"]) is bool(reason)
+    assert ("is not ready" in rig.json("why slow")["headline"]) is bool(reason)
     rig.named("slow").delete()
 
 
@@ -225,7 +226,7 @@ def test_doctor_groups_hosts_that_miss_one_deadline_by_what_keeps_them(rig: Rig)
     late = [each for each in check["findings"] if each["code"] == "HandbackLate"]
     groups = [[path.partition("/")[2] for path in (each["problem"].split()[0], *each["also"])] for each in late]
     assert groups == [["slow-1", "slow-2"], ["web"]]
-    assert rig.named("slow-1").status["message"] in late[0]["problem"]
+    assert plain(rig.named("slow-1").status["message"]) in late[0]["problem"]
 
 
 def test_the_page_keeps_the_end_of_a_shutdown_when_its_grace_period_is_over(rig: Rig) -> None:

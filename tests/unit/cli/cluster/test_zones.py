@@ -16,8 +16,10 @@ def always(rig, name, zone):
     return body(HOURS, f"{rig.namespace}/{name}", spec)
 
 
-def offsets(text):
-    return set(re.findall(r"T\d\d:\d\d:\d\d(Z|[+-]\d\d:\d\d)", text))
+def zones_named(text):
+    """Return the zones that an output names for its times. No instant may be left in the notation of programs."""
+    assert not re.search(r"T\d\d:\d\d:\d\d", text)
+    return set(re.findall(r"(?:^Times are in|\d\d:\d\d,) (UTC|\w+/\w+)", text, re.MULTILINE))
 
 
 def on_composite(rig, *zones):
@@ -52,23 +54,26 @@ def test_a_time_that_is_to_be_stored_needs_one_zone(rig, zones):
 
 
 @pytest.mark.parametrize(
-    ("flag", "variable", "offset"),
+    ("flag", "variable", "zone"),
     [
-        ("", "", "+05:30"),
-        ("--timezone Asia/Tokyo", "America/Lima", "+09:00"),
-        ("--zone UTC", "", "Z"),
-        ("", "America/Lima", "-05:00"),
+        ("", "", "Asia/Kolkata"),
+        ("--timezone Asia/Tokyo", "America/Lima", "Asia/Tokyo"),
+        ("--zone UTC", "", "UTC"),
+        ("", "America/Lima", "America/Lima"),
     ],
 )
-def test_every_command_shows_times_in_the_same_zone(rig, monkeypatch, flag, variable, offset):
+def test_every_command_shows_times_in_the_same_zone(rig, monkeypatch, flag, variable, zone):
     on_composite(rig, "Asia/Kolkata")
     monkeypatch.setenv("FIVESPOT_TIMEZONE", variable)
     rig.run("override set compositeschedule/both --on --for 9h --force")
-    assert offsets(rig.run(f"reclaim db --for 5h {flag}").output) == {offset}
+    assert zones_named(rig.run(f"reclaim db --for 5h {flag}").output) == {zone}
+    end = rig.json(f"why db {flag}")["reclaim"]["until"]
+    assert end.endswith("Z")
     rig.wait(120)
     for line in ("why db", "tree db", "timeline db", "override list", "hold db --for 1h", "release db"):
-        assert offsets(rig.run(f"{line} {flag}").output) == {offset}, line
-    assert offsets(rig.run(f"why db -o json {flag}").output) == {"Z"}
+        shown = rig.run(f"{line} {flag}").output
+        assert zones_named(shown) == {zone}, line
+        assert line == "override list" or wall_clock(end, zone) in shown, line
 
 
 def test_a_view_of_schedules_in_different_zones_is_in_utc(rig):
@@ -77,7 +82,7 @@ def test_a_view_of_schedules_in_different_zones_is_in_utc(rig):
         rig.named(name).create(name, HOURS)
     shown = rig.run("reclaim east west --for 5h").output
     rig.wait(120)
-    assert (offsets(shown), offsets(rig.run("tree").output)) == ({"+09:00", "-05:00"}, {"Z"})
+    assert (zones_named(shown), zones_named(rig.run("tree").output)) == ({"Asia/Tokyo", "America/Lima"}, {"UTC"})
 
 
 def test_an_exchange_has_its_own_zone_before_a_controller_has_recorded_it(rig):
@@ -105,5 +110,6 @@ def test_an_instant_in_a_reason_stays_as_it_was_typed(rig, command, views):
     for line in views:
         shown = " ".join(rig.run(f"{line} -n {rig.namespace} --timezone Asia/Tokyo").output.split())
         assert reason in shown, line
-        assert "2025-02-03T13" not in shown, line
-        assert offsets(shown.replace(reason, "")) == {"+09:00"}, line
+        assert "2025-02-03 13" not in shown, line
+        assert "Asia/Tokyo" in shown, line
+        assert not re.search(r"(?<=:\d\d)Z", shown.replace(reason, "")), line

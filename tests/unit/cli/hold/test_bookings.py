@@ -6,8 +6,10 @@ from datetime import datetime, timedelta
 
 import pytest
 
+from fivespot.cli.zones import moment
 from fivespot.contract.reclaim import ANNOTATION_RECLAIM, RECLAIM_PREFIX, Reclaim
 from fivespot.runtime.objects import rfc3339
+from fivespot.schedule import load_zone
 
 
 def later(rig, minutes):
@@ -44,7 +46,9 @@ def test_a_booking_says_when_the_drain_begins_and_so_it_does(rig):
     assert sum(rung["decides"] for rung in why["wanted"]["precedence"]) == 1
     rig.wait(60)
     for command in ("why web", "tree web", "timeline web", f"doctor -n {rig.namespace} --check machines"):
-        assert f"until {end}: demo" in " ".join(rig.run(command).output.split()), command
+        assert f"until {moment(load_zone('UTC'), datetime.fromisoformat(end))}: demo" in " ".join(
+            rig.run(command).output.split()
+        ), command
 
 
 def test_the_end_is_the_next_such_time_after_the_start(rig):

@@ -60,7 +60,7 @@ def test_a_time_of_day_is_read_in_the_zone_of_the_schedule(rig: Rig) -> None:
 
 
 def test_nothing_is_written_in_a_dry_run_or_after_a_mistake(rig: Rig) -> None:
-    assert rig.run("hold web --for 1h --dry-run").output.endswith("(dry run)\n")
+    assert rig.run("hold web --for 1h --dry-run").output.splitlines()[0].endswith("(dry run)")
     assert "did you mean web?" in rig.refusal("hold web wep --for 1h")
     assert "give either --for or --until" in rig.refusal("hold web")
     assert "give either names" in rig.refusal("hold --for 1h")

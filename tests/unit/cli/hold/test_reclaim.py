@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+from datetime import datetime
 
 import pytest
 
@@ -10,10 +11,12 @@ from fivespot.api.names import ANNOTATION_PAUSED
 from fivespot.cli.board.informers import BoardInformers
 from fivespot.cli.board.model import Board
 from fivespot.cli.cluster.session import Session
+from fivespot.cli.zones import moment
 from fivespot.contract.reclaim import ANNOTATION_EMERGENCY, ANNOTATION_RECLAIM, Emergency, Reclaim, with_emergency
 from fivespot.controllers.scheduledmachine import Restrictions
 from fivespot.runtime import Cache, Key
 from fivespot.runtime.clock import system_random
+from fivespot.schedule import load_zone
 from fivespot.testing.clusterapi.core import CLUSTERS, MACHINES
 from simulation.fleet import SWITCHES
 from support.rig import Rig
@@ -40,8 +43,9 @@ def test_it_says_when_the_machine_goes_and_comes_back_and_so_it_does(rig: Rig) -
     why = rig.json("why web")
     assert (why["verdict"], why["wanted"]["decidedBy"], why["reclaim"]) == ("AsWanted", "Reclaimed", result["reclaim"])
     assert [rung["name"] for rung in why["wanted"]["precedence"] if rung["decides"]] == ["a reclaim"]
+    shown = moment(load_zone("UTC"), datetime.fromisoformat(end))
     for command in ("tree web", "why --all", "timeline web", f"doctor -n {rig.namespace} --check machines"):
-        assert f"by embedded until {end}: new disk" in " ".join(rig.run(command).output.split()), command
+        assert f"by embedded until {shown}: new disk" in " ".join(rig.run(command).output.split()), command
     rig.wait(100)
     assert phase(rig) == "Active"
 

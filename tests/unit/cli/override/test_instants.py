@@ -75,7 +75,7 @@ def test_words_in_any_case(text: str, expected: Any) -> None:
 @pytest.mark.parametrize(
     ("text", "words"),
     [
-        ("2027-03-12 17:30", "is in the past: it is 2027-03-12T17:30:00+01:00"),
+        ("2027-03-12 17:30", "is in the past: it is Fri 2027-03-12 17:30 Europe/"),
         ("2027-03-12T16:30:00Z", "is in the past"),
         ("soon", "write a time of day such as 20:00"),
         ("", "write a time of day"),

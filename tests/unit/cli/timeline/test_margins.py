@@ -108,7 +108,7 @@ def test_an_override_until_the_next_transition_ends_with_the_moved_boundary(tmp_
     override = {"name": "off", "active": False, "from": "2027-03-22T10:00:00Z", "until": "nextTransition"}
     file = write(tmp_path / "s.yaml", timebased(spec={**WARM, "overrides": [override]}))
     said = shown("-f", str(file), *MONDAY)
-    assert "OverrideExpired: override off (inactive) ended at 2027-03-22T18:00:00+01:00" in said
+    assert "OverrideExpired: override off (inactive) ended at Mon 2027-03-22 18:00" in said
 
 
 def test_the_times_of_a_base_are_told_apart_too(tmp_path: Path) -> None:

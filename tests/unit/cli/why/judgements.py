@@ -37,29 +37,32 @@ def judgement(s: Snapshot, *, provider: Mapping[str, Any] | None = None, unread:
 
 
 GRACE = """\
-team-a/web-1 is on the way down: the machine is kept until 2026-11-30T09:01:00Z (gracefulShutdownTimeout), then drained
+team-a/web-1 is on the way down: the machine is kept until Mon 2026-11-30 09:01
+  (gracefulShutdownTimeout), then drained
 
 Wanted     down (ScheduleInactive): TimeBasedSpotSchedule/hours says that the machine is not wanted,
-           since 2026-11-30T08:00:00Z (60 min ago)
+           since Mon 2026-11-30 08:56 (4 min ago)
 Decided by   spec.killSwitch: off
              Cluster prod: exists
              spec.enabled: true
            * TimeBasedSpotSchedule/hours: not active
-Schedule   TimeBasedSpotSchedule/hours is not active since 2026-11-30T08:56:00Z (4 min ago)
+Schedule   TimeBasedSpotSchedule/hours is not active since Mon 2026-11-30 08:56 (4 min ago)
            (WindowClosed: closed)
 State      ShuttingDown (GracePeriodActive); node node-1: the machine is kept until
-           2026-11-30T09:01:00Z (gracefulShutdownTimeout), then drained
-Next       2026-11-30T09:01:00Z (in 60 s): the grace period ends: the machine is drained and deleted
-           2026-11-30T17:00:00Z (in 8 h): TimeBasedSpotSchedule/hours begins: the machine is created
+           Mon 2026-11-30 09:01 (gracefulShutdownTimeout), then drained
+Next       Mon 2026-11-30 09:01 (in 60 s): the grace period ends: the machine is drained and deleted
+           Mon 2026-11-30 17:00 (in 8 h): TimeBasedSpotSchedule/hours begins: the machine is created
+Times are in UTC.
 """
 
 
 def grace() -> Evaluated:
+    conditions = entries(("Scheduled", "False", "ScheduleInactive"), ("Ready", "False", "GracePeriodActive"))
     begun = status(
         active=False,
         phase="ShuttingDown",
         shutdownRequestedTime=at(minutes=4),
-        conditions=entries(("Scheduled", "False", "ScheduleInactive"), ("Ready", "False", "GracePeriodActive")),
+        conditions=[{**each, "lastTransitionTime": at(minutes=4)} for each in conditions],
     )
     resolution = Resolved(False, Display("WindowClosed", "closed", last_transition_time=at(minutes=4)))
     s = snapshot(resolution, machine=ready_machine(), stored=stored_status(begun))

@@ -42,7 +42,7 @@ def test_the_answer_comes_first_and_then_what_it_stands_on() -> None:
 def test_what_is_missing_comes_with_commands_to_copy_and_what_was_not_read_last() -> None:
     unread = Unread("get", "machines.cluster.x-k8s.io", Key("team-a", "web-1"), "403: no", denied=True)
     lines = text(judgement(snapshot(LOST, stored=stored_status(active=None)), unread=(unread,))).splitlines()
-    assert lines[0].startswith(
+    assert " ".join(map(str.strip, lines)).startswith(
         "team-a/web-1 is down, and its schedule gives no verdict; there has never been a verdict: "
     )
     found = [line.strip() for line in lines if line.strip().startswith("$ ")]
@@ -55,17 +55,17 @@ def test_what_is_missing_comes_with_commands_to_copy_and_what_was_not_read_last(
     )
 
 
-def test_every_line_fits_unless_it_is_the_answer_or_a_command() -> None:
+def test_every_line_fits_unless_it_is_a_command() -> None:
     for j in (grace(), judgement(snapshot(LOST)), judgement(snapshot(BLIND)), judgement(snapshot(DOWN))):
         lines = text(j).splitlines()
-        assert all(len(line) <= 100 or line.strip().startswith("$ ") for line in lines[1:])
+        assert all(len(line) <= 100 or line.strip().startswith("$ ") for line in lines)
         assert not [line for line in lines if line != line.rstrip()]
 
 
 @pytest.mark.parametrize("width", [60, 80])
 def test_lines_fit_a_narrower_terminal(width: int) -> None:
     lines = click.unstyle(render(explain(grace()), width=width)).splitlines()
-    assert width - 15 < max(map(len, lines[1:])) <= width
+    assert width - 15 < max(map(len, lines)) <= width
 
 
 def test_json_says_the_same_with_names_that_stay() -> None:
@@ -76,7 +76,7 @@ def test_json_says_the_same_with_names_that_stay() -> None:
         "up": False,
         "decidedBy": "ScheduleInactive",
         "because": "TimeBasedSpotSchedule/hours says that the machine is not wanted",
-        "since": "2026-11-30T08:00:00Z",
+        "since": "2026-11-30T08:56:00Z",
         "precedence": [
             {"name": "spec.killSwitch", "state": "off", "decides": False},
             {"name": "Cluster prod", "state": "exists", "decides": False},

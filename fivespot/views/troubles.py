@@ -1,0 +1,94 @@
+"""What people are told of the problems of one lending: the worst first, each once, in plain words. Pure."""
+
+from __future__ import annotations
+
+from typing import Final
+
+from fivespot.api import Reason
+from fivespot.contract import clean
+from fivespot.contract.late import NODE_LOST, NOT_READY_IN_TIME, TEARDOWN_OVERDUE
+from fivespot.lending.health import Health
+from fivespot.lending.host_status import UnconfirmedHandback
+from fivespot.lending.problems import Code, Problem
+from fivespot.lending.servers import Server, read_server
+from fivespot.views.plain_words import plain
+from fivespot.views.urgency import Urgency, urgency_of
+
+_WORDS: Final = {
+    Code.LATE: ("late", "is late"),
+    Code.UNREADABLE: ("unreadable", "cannot be seen by its controller"),
+    Code.OUT_OF_DATE: ("out of date", "is out of date"),
+    Code.NO_VERDICT: ("no verdict", "gets no verdict from its schedule"),
+    Code.NOT_LAUNCHABLE: ("not launchable", "is not launchable"),
+    Code.WORKLOAD_ACCESS: ("workload cluster", "has trouble in its workload cluster"),
+    Code.HOSTS_IN_TROUBLE: ("hosts in trouble", "has hosts in trouble"),
+    Code.NOT_CONFIRMED: ("not confirmed", "is not confirmed to be back"),
+    Code.AT_RISK: ("will be late", "will be late"),
+    Code.START_MISSED: ("missed its start", "has missed its start"),
+    Code.UNKNOWN_FIELDS: ("not launchable", "is not launchable"),
+}
+"""For each problem a label, and what follows the object's name in a sentence."""
+_WORDS_BY_REASON: Final[dict[str, tuple[str, str]]] = {
+    NOT_READY_IN_TIME: ("not ready", "is not ready"),
+    NODE_LOST: ("not ready", "is not ready"),
+    Reason.PROVISIONING_STALLED: ("not ready", "is not ready"),
+    TEARDOWN_OVERDUE: ("not cleaned up", "is not cleaned up"),
+    Reason.HOST_SILENT: ("silent", "is silent"),
+}
+"""To people, "late" means that an owner lacks a server, and "not confirmed" that somebody has to check one."""
+_NO_WORDS: Final = ("", "is in trouble")
+
+
+def problem_word(problem: Problem) -> str:
+    """Name a problem in a word or two; "" if its message needs no introduction."""
+    return _words(problem)[0]
+
+
+def problem_phrase(problem: Problem) -> str:
+    return _words(problem)[1]
+
+
+def problem_line(problem: Problem) -> str:
+    return ": ".join(filter(None, (problem_word(problem), plain(problem.message))))
+
+
+def _words(problem: Problem) -> tuple[str, str]:
+    by_reason = None if problem.lasting else _WORDS_BY_REASON.get(problem.reason)
+    return by_reason or _WORDS.get(problem.code, _NO_WORDS)
+
+
+def told_troubles(health: Health) -> list[Problem]:
+    """Return the troubles, first those that concern the owner. The three problems of one failing join become one."""
+    troubles = [each._replace(message=plain(each.message)) for each in health.distinct_troubles]
+    if stalled := next((each for each in troubles if each.reason == Reason.PROVISIONING_STALLED), None):
+        troubles = [
+            each for each in troubles if not (each.code is Code.START_MISSED and stalled.message in each.message)
+        ]
+        if troubles[0].reason == NOT_READY_IN_TIME:
+            troubles.remove(stalled)
+            troubles[0] = troubles[0]._replace(message=stalled.message)
+    return sorted(troubles, key=lambda each: min(urgency_of(each), Urgency.FAULT))
+
+
+def is_silent_node(health: Health, problem: Problem) -> bool:
+    """Whether a node is lost because its guarded server is silent. Cluster API's conditions add nothing to that."""
+    return problem.reason == NODE_LOST and health.guard is not None and health.guard.silent
+
+
+def changed_host_id(handback: UnconfirmedHandback, server: Server | None) -> str:
+    """Say why no join ends a doubt that is about an earlier hostID; "" if it is not."""
+    earlier = read_server(handback.server)
+    if earlier is None or server is None or not earlier.has_other_id(server):
+        return ""
+    before, after = clean(earlier.host_id, 128), clean(server.host_id, 128)
+    return f"the hostID has changed from {before} to {after}, so only fivespot confirm ends this"
+
+
+def with_changed_host_id(health: Health, handbacks: tuple[UnconfirmedHandback, ...], server: Server | None) -> Health:
+    """Add that remark to the problem of a hand-back that is not confirmed."""
+    doubt = health.problem(Code.NOT_CONFIRMED)
+    remark = next(filter(None, (changed_host_id(each, server) for each in reversed(handbacks))), "")
+    if doubt is None or not remark:
+        return health
+    remarked = doubt._replace(message=f"{doubt.message}; {remark}", lasting=True)
+    return health._replace(problems=tuple(remarked if each is doubt else each for each in health.problems))

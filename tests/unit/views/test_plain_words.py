@@ -1,0 +1,50 @@
+"""What k0smotron and Cluster API really write, and what people read of it."""
+
+import pytest
+
+from fivespot.api.names import ANNOTATION_RECEIPT_HOOK
+from fivespot.views.plain_words import plain, plain_but_for_errors
+
+SAYS = "RemoteMachine gpu-7 is not provisioned, and its provider says: failed to provision RemoteMachine:"
+DIAL = "failed to connect to host: not connected: client connect: ssh dial: dial tcp"
+HOOKS = "Waiting for pre-terminate hooks to succeed (hooks: {})"
+BACKUP = "pre-terminate.delete.hook.machine.cluster.x-k8s.io/backup"
+
+
+@pytest.mark.parametrize(
+    ("error", "word"),
+    [
+        (f"{DIAL} 10.0.0.7:22: connect: connection timed out", "off"),
+        (f"{DIAL} [2001:db8::7]:22: connect: network is unreachable", "off"),
+        (f"{DIAL} 10.0.0.7:22: connect: connection refused", "port"),
+        (f"{DIAL}: lookup gpu-7.lab.test on 10.96.0.10:53: no such host", "DNS"),
+        ("failed to parse ssh key: ssh: no key found", "Secret"),
+        ("failed to run command: Process exited with status 127", "127"),
+        ("failed to run command: read tcp 10.0.0.7:22: i/o timeout", "breaks off"),
+    ],
+)
+def test_a_known_error_gives_way_to_its_cause_except_in_the_details(error, word):
+    message = f"it did not join. The cause: {SAYS} {error}"
+    assert plain(message).startswith("it did not join. The cause: ")
+    assert word in plain(message)
+    assert "RemoteMachine" not in plain(message)
+    assert plain_but_for_errors(message) == message
+
+
+@pytest.mark.parametrize(
+    "message",
+    [
+        f"{SAYS} failed to connect to host: host key mismatch",
+        "reclaimed by ana until further notice: failed to run command",
+        HOOKS.format(f"{BACKUP},{ANNOTATION_RECEIPT_HOOK}"),
+        HOOKS.format(f"{ANNOTATION_RECEIPT_HOOK},{BACKUP}"),
+        HOOKS.format(f"{ANNOTATION_RECEIPT_HOOK}-audit"),
+    ],
+)
+def test_unknown_errors_and_the_hooks_of_others_stay(message):
+    assert plain(message) == message
+
+
+def test_the_wait_at_our_own_hook_names_the_guard():
+    said = plain(f"draining may take 5400 s: {HOOKS.format(ANNOTATION_RECEIPT_HOOK)}")
+    assert said == "draining may take 1 h 30 min: waiting for the guard to free the server"
