@@ -69,10 +69,11 @@ class Site:
 
 
 @contextmanager
-def open_site(start: datetime, *, controllers: bool = True) -> Iterator[Site]:
+def open_site(start: datetime, *, controllers: bool = True, **options: Any) -> Iterator[Site]:
+    """:param options: of :class:`EmbeddedSystem`."""
     with ExitStack() as stack:
         portal = stack.enter_context(start_blocking_portal(backend_options={"loop_factory": partial(PacedLoop, 1)}))
-        system = EmbeddedSystem(portal.call(lambda: EmbeddedCluster(start=start, stride=3600)))
+        system = EmbeddedSystem(portal.call(lambda: EmbeddedCluster(start=start, stride=3600)), **options)
         stack.enter_context(portal.wrap_async_context_manager(system.cluster))
         stack.enter_context(portal.wrap_async_context_manager(system))
         if controllers:

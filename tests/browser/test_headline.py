@@ -53,9 +53,9 @@ def test_the_headline_says_how_many_are_lent_at_night_and_how_many_are_back_in_t
     site.skip_to(november(24, 23))
     page = visit(site.address("zoom=1d"))
     names, coming = page.locator(".row .name[title], .row .name [title]"), page.get_by_label("Coming next")
-    expect(page.locator(".figure")).to_have_text("11 of 13 lent, 1 late")
+    expect(page.locator(".figure")).to_have_text("11 of 13 lent, 1 not ready")
     expect(page.locator(".besides")).to_contain_text("1 of 1 back")
-    expect(row(page, "lab")).to_contain_text("10 of 12 lent, 1 late")
+    expect(row(page, "lab")).to_contain_text("10 of 12 lent, 1 not ready")
     expect(row(page, "batch")).to_contain_text("Up until Wed 07:00")
 
     site.skip_to(november(25, 7, 4))

@@ -191,11 +191,11 @@ def test_the_timeline_shows_every_state_at_its_time(bank: Site, visit: Visit) ->
         ("overnight", november(27, 10), "month-end: extra VaR run"),
         ("tidal-power", november(25, 14), "No verdict"),
         ("pricing-1", november(24, 13, 50), "Starting"),
-        ("pricing-3", november(24, 15), "Late start\nTue 24 Nov 13:45 – 16:15"),
+        ("pricing-3", november(24, 15), "Not ready in time\nTue 24 Nov 13:45 – 16:15"),
         ("pricing-1", november(24, 22, 5), "Grace and drain"),
         ("pricing-1", november(25, 3), "Down"),
         ("pricing-gpu", november(25, 14), "Error"),
-        ("pricing-gpu", november(25, 15), "Late"),
+        ("pricing-gpu", november(25, 15), "Not ready"),
         ("stress-1", november(25, 14), "Up, and held"),
         ("stress-1", november(26, 14), "Unknown"),
         ("var-1", november(26, 2), "Up (planned)"),
@@ -274,8 +274,8 @@ def test_nothing_is_promised_after_the_end_of_a_calendar(visit: Visit) -> None:
 def test_filters_and_the_zone_are_in_the_address(bank: Site, visit: Visit) -> None:
     page = visit(bank.address("view=fleet"))
     machines = page.locator(".row.machine .name")
-    page.get_by_role("link", name="2 late in equities").click()
-    expect(machines).to_have_text(["pricing-3", "pricing-gpu"])
+    page.get_by_role("link", name="2 not ready in equities").click()
+    expect(machines).to_have_text(["pricing-gpu", "pricing-3"])
     page.get_by_role("link", name="Clear filters").click()
     page.get_by_label("Namespace", exact=True).select_option("risk")
     page.get_by_label("Time zone").select_option("America/New_York")

@@ -3,7 +3,7 @@
 import { badge, count, counted, dot, h, number, sentence } from "./dom.js";
 import { answers, inWords, rest } from "./headline.js";
 import { compare, LABELS, phases, status } from "./model.js";
-import { filterFor, problemOf, PROBLEMS, troubleFirst } from "./problems.js";
+import { causeOf, filterFor, problemOf, PROBLEMS, rank, troubleFirst } from "./problems.js";
 import { href, panelHref } from "./route.js";
 import { DAY, relative } from "./time.js";
 
@@ -75,33 +75,48 @@ function nextChanges(groups, { zone, now }) {
   return waves.map(entry);
 }
 
+/** The text of a row's worst problem. A missed time does not say why it was missed, so the next problem is added. */
+function cause({ problem, troubles }) {
+  if (problem.code !== "Late") return problem.text;
+  const stalled = troubles.find(({ reason }) => reason === "ProvisioningStalled");
+  if (problem.kind === "unready") return (stalled ?? problem).text;
+  return troubles.slice(0, 2).map(({ text }) => text).join("; ");
+}
+
+/** The cause, and for a single row also whom to tell and where to log in. */
+function describe(row, others) {
+  if (others.length) return cause(row);
+  const owners = [...(row.owners?.users ?? []), ...(row.owners?.groups ?? [])];
+  const lacksAddress = row.address && !cause(row).includes(`server ${row.address}:`);
+  return [owners.length && `owned by ${owners.join(", ")}`, lacksAddress && `server ${row.address}`, cause(row)].filter(Boolean).join("; ");
+}
+
 function attention(groups, machines, chosen, { zone, now }) {
   // The problem of a schedule shows in its machines, unless it has none.
   const rows = [...machines, ...groups.filter((group) => !group.machines.length).map((group) => group.schedule)];
   const kinds = PROBLEMS.map((kind) => [kind, withProblem(rows, kind)]).filter(([, found]) => found.length);
-  // One of each kind, so that a crowd with one problem hides no other; a row counts under its most urgent.
-  const worst = kinds.map(([kind, found]) => found.filter((row) => row.problem.kind === kind));
-  const listed = [...worst.flatMap((found) => found.slice(0, 1)), ...worst.flatMap((found) => found.slice(1, LISTED))];
-  // That a machine is late does not say why.
-  const causes = ({ problem, troubles }) => (problem.kind === "late" ? troubles.slice(0, 2) : [problem]);
-  const describe = (row) => {
-    const owners = [...(row.owners?.users ?? []), ...(row.owners?.groups ?? [])];
-    const cause = causes(row).map((each) => each.text).join("; ");
-    const lacksAddress = row.address && !cause.includes(`server ${row.address}:`);
-    return [owners.length && `owned by ${owners.join(", ")}`, lacksAddress && `server ${row.address}`, cause].filter(Boolean).join("; ");
-  };
-  const entry = (row, text = describe(row), state = status(row)) =>
+  const worstOf = ([kind, found]) => found.reduce((least, row) => Math.min(least, rank({ problem: problemOf(row, kind) })), rank());
+  kinds.sort((a, b) => worstOf(a) - worstOf(b));
+  const shared = [...Map.groupBy(troubleFirst(rows.filter((row) => row.problem)), (row) => causeOf(row, cause(row))).values()];
+  // One of each kind, so that many causes of one kind hide no other.
+  const ofKinds = [...Map.groupBy(shared, ([row]) => status(row).label).values()];
+  const listed = [...ofKinds.map((found) => found[0]), ...ofKinds.flatMap((found) => found.slice(1, LISTED))].slice(0, LISTED);
+  const entry = ([row, ...others], text = describe(row, others), state = status(row)) =>
     h(
       "a.entry",
       { href: panelHref(row) },
-      h("span.name", h("b.clip", `${row.namespace}/${row.name}`), h("small.cause", sentence(zone.text(text, now)))),
+      h(
+        "span.name",
+        h("b.clip", `${row.namespace}/${row.name}${others.length ? ` and ${number(others.length)} more` : ""}`),
+        h("small.cause", sentence(zone.text(text, now))),
+      ),
       badge(state),
     );
-  const entries = troubleFirst(listed.slice(0, LISTED)).map((row) => entry(row));
+  const entries = shared.filter((found) => listed.includes(found)).map((found) => entry(found));
   for (const { schedule } of groups) {
     const end = schedule.outlook?.marks?.find((mark) => mark.kind === "horizon")?.start;
     if (entries.length < LISTED && end < now + CALENDAR_NOTICE) {
-      entries.push(entry(schedule, `its calendar ends ${relative(end, now)}`, { tone: "grace", label: "Ending" }));
+      entries.push(entry([schedule], `its calendar ends ${relative(end, now)}`, { tone: "grace", label: "Ending" }));
     }
   }
   return card(
@@ -124,7 +139,7 @@ export function fleetTable(groups, { zone, now }) {
       const n = withProblem(machines, problem).length;
       const link = {
         href: href({ view: "", namespace, cluster, problem: filterFor(problem) }),
-        "aria-label": `${n} ${problem} in ${namespace}`,
+        "aria-label": `${n} ${LABELS[problem].toLowerCase()} in ${namespace}`,
       };
       return h("td.number", n ? h(`a.badge.${problem}`, link, number(n)) : h("span.muted", "0"));
     });
@@ -132,7 +147,7 @@ export function fleetTable(groups, { zone, now }) {
       "tr",
       h("th", { scope: "row" }, h("a", { href: href({ view: "", namespace }) }, namespace)),
       h("td", h("a", { href: href({ view: "", namespace, cluster }) }, cluster || "(none)")),
-      h("td", answers(machines).map((answer) => h("div", h("b", number(answer.n)), rest({ ...answer, late: 0 })))),
+      h("td", answers(machines).map((answer) => h("div", h("b", number(answer.n)), rest(answer, ["late", "not ready"])))),
       h(
         "td.phases",
         meter(phases(machines)),

@@ -19,6 +19,7 @@ export const LABELS = {
   late: "Late",
   stale: "Out of date",
   unlaunchable: "Not launchable",
+  unready: "Not ready",
   warning: "Warning",
   held: "Held",
   reclaimed: "Reclaimed",

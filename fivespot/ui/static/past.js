@@ -53,7 +53,7 @@ function machinePast({ past, state, entered }, now) {
     const end = gone ?? past.periods[index + 1]?.[0] ?? Infinity;
     found.push(
       span(down, wanted, "down"),
-      span(wanted, up, "starting", ...(lateStart ? ["Late start", "late"] : (marked("starting") ?? []))),
+      span(wanted, up, "starting", ...(lateStart ? ["Not ready in time", "late"] : (marked("starting") ?? []))),
       span(up, closed, "up", ...(marked("up") ?? [])),
       span(closed, end, "draining", ...(lateHandback ? ["Late hand-back", "late"] : (marked("draining") ?? ["Grace and drain"]))),
     );

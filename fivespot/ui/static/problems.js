@@ -5,8 +5,13 @@ import { duration, MINUTE } from "./time.js";
 /** Time for a controller to report a change that is due. */
 const PATIENCE = MINUTE;
 
-/** The kinds, the most urgent first. */
-export const PROBLEMS = ["late", "error", "stale", "unresolved", "unlaunchable", "warning", "held"];
+/** Values of Urgency in views/urgency.py. The problems of machines come with theirs; those of schedules are faults. */
+const FAULT = 3;
+const SILENT = 6;
+const NO_RANK = 1000;
+
+/** The kinds, in the order of the filters. */
+export const PROBLEMS = ["late", "error", "stale", "unresolved", "unlaunchable", "unready", "warning", "held"];
 /** By the codes of lending/problems.py. Any other code counts as its severity says. */
 const KINDS = new Map([
   ["Late", { kind: "late" }],
@@ -19,20 +24,30 @@ const KINDS = new Map([
   ["Held", { kind: "held" }],
 ]);
 
-const urgency = (problem) => (problem ? PROBLEMS.indexOf(problem.kind) : PROBLEMS.length);
+/** Reasons that outrank their code: only a server that its owner lacks is late. */
+const KINDS_BY_REASON = new Map([
+  ["NotReadyInTime", { kind: "unready" }],
+  ["NodeLost", { kind: "unready" }],
+  ["ProvisioningStalled", { kind: "unready" }],
+  ["TeardownOverdue", { kind: "error", label: "Not cleaned up" }],
+]);
+
+const urgency = (problem) => (problem ? (problem.urgency ?? FAULT) * PROBLEMS.length + PROBLEMS.indexOf(problem.kind) : NO_RANK);
+export const isSilence = (problem) => problem.urgency === SILENT;
 export const rank = (row) => urgency(row?.problem);
 export const troubleFirst = (rows) => rows.toSorted((a, b) => rank(a) - rank(b));
 export const problemOf = (row, kind) => row.troubles.find((each) => each.kind === kind);
 export const hasProblem = ({ problems = [] }, code) => problems.some((each) => each.code === code);
 
-/** The value of `problem` in an address for a kind. In addresses that people have kept, `held` stands for two kinds. */
-export const filterFor = (kind) => (kind === "held" ? "hold" : kind);
+/** The value of `problem` in an address for a kind. In addresses that people have kept, `held` and `late` stand for more. */
+export const filterFor = (kind) => ({ held: "hold", late: "overdue" })[kind] ?? kind;
 const GROUPS = new Map([
   ["any", PROBLEMS],
   ["held", ["held", "unresolved"]],
 ]);
 export const passes = (row, filter) =>
-  row.troubles.some(({ kind }) => filterFor(kind) === filter || GROUPS.get(filter)?.includes(kind));
+  row.troubles.some(({ kind }) => filterFor(kind) === filter || GROUPS.get(filter)?.includes(kind)) ||
+  (filter === "late" && hasProblem(row, "Late"));
 
 export function scheduleTroubles({ state, message, next }, now) {
   if (state === "unresolved") return [{ kind: "unresolved", text: message }];
@@ -40,9 +55,20 @@ export function scheduleTroubles({ state, message, next }, now) {
   return [{ kind: "stale", label: "Overdue", text: `its change is ${duration(now - next)} overdue` }];
 }
 
+/** What is equal for rows whose problems have one cause: their texts without instants, addresses and the row's name. */
+export function causeOf({ name, problem: { kind, label } }, text) {
+  const general = text.replace(/\d{4}-\d\d-\d\dT[\d:]+Z|(?<=server )(?!is |has )\S+/g, "*");
+  return [kind, label, ...general.split(" ").filter((word) => word !== name)].join(" ");
+}
+
+function kindOf(problem) {
+  if (isSilence(problem)) return { kind: "warning", label: "Silent" };
+  return KINDS_BY_REASON.get(problem.reason) ?? KINDS.get(problem.code);
+}
+
 export function machineTroubles({ problems = [] }) {
   return problems
     .filter(({ code, severity }) => KINDS.has(code) || severity !== "note")
-    .map(({ code, severity, text }) => ({ kind: severity, text, ...KINDS.get(code) }))
+    .map((each) => ({ ...each, kind: each.severity, ...kindOf(each) }))
     .sort((a, b) => urgency(a) - urgency(b));
 }

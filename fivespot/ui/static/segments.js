@@ -7,11 +7,16 @@ const HANDBACK = "Drain and removal, until the deadline";
 
 const segment = (start, end, look, label = LABELS[look]) => ({ start, end, look, label });
 
+function lateLabel({ troubles, late }) {
+  const { kind, label = LABELS[kind] } = troubles.find(({ code }) => code === "Late");
+  return `${label}: ${late}`;
+}
+
 export function segments(row, now, gaps) {
   const planned = row.type === "schedule" ? scheduleFuture(row, now) : machineFuture(row, now);
   return [
     ...past(row, now),
-    ...(row.late ? [segment(row.late_since, now, "late", `Late: ${row.late}`)] : []),
+    ...(row.late ? [segment(row.late_since, now, "late", lateLabel(row))] : []),
     ...gaps.map(([start, end]) => segment(start, end ?? now, "unknown", "Unknown: the API server was unreachable")),
     ...planned.map((each) => ({ ...each, start: Math.max(each.start, now), planned: true })),
   ].filter(({ start, end }) => end > start);

@@ -167,7 +167,7 @@ function moveFocus(event) {
   link.scrollIntoView({ block: "nearest" });
 }
 
-const legendLabels = { ...LABELS, active: "Window", "forced-on": "Override", planned: "Planned" };
+const legendLabels = { ...LABELS, active: "Window", "forced-on": "Override", planned: "Planned", late: "Late or not ready" };
 $("legend").append(...LEGEND.map((look) => h("li", h(`i.swatch.${look}`), legendLabels[look])));
 list.addEventListener("keydown", moveFocus);
 list.addEventListener("mousemove", showTooltip);

@@ -1,0 +1,116 @@
+"""The page of a lab in which most desks are switched off."""
+
+from datetime import UTC, datetime
+
+import pytest
+from playwright.sync_api import expect
+
+from browser.pages import row, screenshot, violations
+from browser.site import open_site
+from fivespot.api import scheduledmachineset
+from fivespot.cli.demo.cluster import FAMILIES, add_cluster
+from fivespot.cli.demo.sample import STAND_INS, embedded_spec
+from fivespot.contract.reclaim import ANNOTATION_RECLAIM
+from fivespot.controllers.scheduledmachineset import SETS
+from fivespot.controllers.scheduledmachineset import build as build_sets
+from fivespot.lending.kinds import SCHEDULED_MACHINES
+from fivespot.testing.clusterapi import SimulatedHosts
+from support.ui_fleet import HOURS, body, edit, weekdays
+
+
+def tuesday(hour, minute=0):
+    return datetime(2026, 11, 24, hour, minute, tzinfo=UTC)
+
+
+class Desks:
+    """The set ``lab`` of guarded desks, which is lent from 06:00 to 07:00 and again from 08:00."""
+
+    def __init__(self, site, hosts):
+        self.site, self._hosts = site, hosts
+
+    def lend(self, count):
+        template = {
+            "clusterName": "prod",
+            "schedule": {"apiVersion": HOURS.api_version, "kind": HOURS.kind, "name": "nights"},
+            "nodeDrainTimeout": "10m",
+            "handback": {"deadline": "0s", "onScheduleFailure": "HandBack", "enforceOnHost": True},
+            "bootstrapSpec": embedded_spec(STAND_INS.bootstrap, {"version": "v1.34.4+k0s.0"}),
+            "infrastructureSpec": embedded_spec(STAND_INS.machine, {"createAfterSeconds": 80}),
+        }
+        hours = weekdays("UTC", "08:00", "07:00")
+        lab = {"template": {"spec": template}, "hosts": [self.entry(n) for n in range(1, count + 1)]}
+        self.site.call(self.site.client.create, HOURS, body(HOURS, "default/nights", hours))
+        self.site.call(self.site.client.create, SETS, body(SETS, "default/lab", lab))
+
+    @staticmethod
+    def entry(number):
+        return {
+            "name": f"lab-{number}",
+            "hostID": f"SN{number}",
+            "owners": {"users": [f"owner-{number}@example.com"]},
+            "infrastructure": {"address": f"192.0.2.{number}"},
+        }
+
+    def set_fault(self, number, fault):
+        async def on_loop():
+            host = self._hosts[f"192.0.2.{number}"]
+            host.fail(fault) if fault else host.recover()
+
+        self.site.call(on_loop)
+
+
+@pytest.fixture
+def desks(chromium):
+    hosts = SimulatedHosts()
+    with open_site(tuesday(6), hosts=hosts, more_families=FAMILIES) as site:
+        site.call(site.system.cluster.install, scheduledmachineset.definition())
+        site.call(add_cluster, site.system)
+        with site.entered(site.system.cluster.manager(build_sets, name="5spot-fleet")):
+            yield Desks(site, hosts)
+
+
+@pytest.mark.contract("B4.12")
+def test_the_one_desk_that_may_run_jobs_comes_before_thirty_that_are_off(desks, visit):
+    site = desks.site
+    for number in range(1, 31):
+        desks.set_fault(number, "off")
+    desks.lend(40)
+    site.skip_to(tuesday(6, 8))
+    desks.set_fault(38, "cut off")
+    site.skip_to(tuesday(6, 12))
+    reclaim = {ANNOTATION_RECLAIM: '{"by":"ben","until":"2026-11-24T10:00:00Z","now":true}'}
+    site.call(edit, site.client, SCHEDULED_MACHINES, "default/lab-38", {"metadata": {"annotations": reclaim}})
+    site.skip_to(tuesday(6, 40))
+
+    page = visit(site.address("zoom=6h"), viewport={"width": 1440, "height": 640})
+    attention = page.get_by_label("Needs attention")
+    expect(page.locator(".figure")).to_have_text("9 of 40 lent, 1 not confirmed, 30 not ready")
+    expect(attention.locator(".name b")).to_have_text(["default/lab-38", "default/lab-1 and 29 more"])
+    expect(attention.locator(".cause")).to_contain_text(["jobs may still run", "off or unreachable"])
+    expect(attention).not_to_contain_text("Late")
+    expect(page.locator(".row.machine .name")).to_have_text(["lab-38", "lab-1", "lab-2"])
+    assert violations(page) == []
+    screenshot(page, "desks-off")
+
+    site.skip_to(tuesday(7, 10))
+    expect(page.locator(".figure")).to_have_text("39 of 40 back, 1 not confirmed")
+    expect(attention.locator(".name b")).to_have_text(["default/lab-38", "default/lab-1 and 29 more"])
+
+
+def test_a_desk_that_returns_with_a_new_host_id_counts_once(desks, visit):
+    site = desks.site
+    desks.lend(2)
+    site.skip_to(tuesday(6, 10))
+    desks.set_fault(1, "off")
+    site.skip_to(tuesday(7, 30))
+    page = visit(site.address())
+    expect(page.locator(".figure")).to_have_text("1 of 2 back, 1 silent")
+
+    hosts = [desks.entry(1) | {"hostID": "SN9"}, desks.entry(2)]
+    site.call(edit, site.client, SETS, "default/lab", {"spec": {"hosts": hosts}})
+    desks.set_fault(1, None)
+    site.skip_to(tuesday(8, 10))
+    expect(page.locator(".chips").first).to_have_text("Active 2")
+    expect(page.locator(".figure")).to_have_text("1 of 2 lent, 1 not confirmed")
+    row(page, "lab-1").click()
+    expect(page.get_by_role("dialog")).to_contain_text("from SN1 to SN9")
