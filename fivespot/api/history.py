@@ -34,6 +34,10 @@ class CurrentPeriod(ApiModel):
     """Whether it was ready, and then lost its node or its replicas while it was wanted."""
     stalled: bool | None = None
     """Whether its removal has been stalled."""
+    ready_seconds: int | None = None
+    """Seconds for which it was ready before readySince."""
+    brief: bool | None = None
+    """Whether its window has ended, and it was ready for under a tenth of it."""
 
 
 class HistoryDetail(ApiModel):
@@ -50,15 +54,34 @@ class HistoryDetail(ApiModel):
     the number of these hand-backs."""
     period_marks: str | None = None
     """Further outcomes of periods, one a line: the first two words of the period's line, and the letters m for a missed
-    start, i for an interrupted stay, u for a return that was not seen, n for one that was not confirmed, and q beside
-    n if the host was silent."""
+    start, i for an interrupted stay, b for one that was also too brief, u for a return that was not seen, n for one
+    that was not confirmed, and q beside n if the host was silent."""
     month_marks: str | None = None
     """Up to 13 months in UTC, one a line: the month, each letter of periodMarks with its count, and s and t with the
     seconds of the second longest start and teardown."""
 
 
+class HistoryWindows(ApiModel):
+    """The time that was offered, and the time without a manager."""
+
+    since: Timestamp | None = None
+    """Time from which both are counted."""
+    offered_since: Timestamp | None = None
+    """Beginning of the time offered that the months do not include yet."""
+    next_change: Timestamp | None = None
+    """The opening or close that the schedule has announced. Once it is ten minutes past, the time since then counts as
+    without a manager."""
+    months: str | None = None
+    """Up to 13 months in UTC, one a line: the month, the seconds offered, and the seconds without a manager."""
+    spans: str | None = None
+    """Times without a manager, and times offered near the turn of a month, one a line: the beginning in Unix seconds,
+    the length in seconds, and u for the former."""
+    spans_since: Timestamp | None = None
+    """Time from which spans is complete, if older ones were dropped."""
+
+
 class StatusHistory(ApiModel):
-    """The last periods and monthly totals, in at most 6 kB."""
+    """The last periods and monthly totals, in at most 7.5 kB."""
 
     since: Timestamp | None = None
     """Time from which the totals count. A move or a restore that loses status starts them again."""
@@ -74,3 +97,5 @@ class StatusHistory(ApiModel):
     hand-backs, and the seconds of the longest start and of the longest teardown."""
     detail: HistoryDetail | None = None
     """How late hand-backs were, and the periods that a report needs for longer."""
+    windows: HistoryWindows | None = None
+    """The time that was offered, and the time without a manager."""

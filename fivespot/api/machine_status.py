@@ -112,6 +112,8 @@ class LentServer(ApiModel):
     """Time at which the guard frees the host, as last sent. Absent while the host has no time of its own."""
     silent_since: Timestamp | None = None
     """Time from which the cluster has heard nothing of a guarded host."""
+    join_broke_off: bool | None = None
+    """True if a guarded join broke off, and the Machine has had no Node."""
 
 
 class HostStatus(LentServer):
@@ -155,7 +157,7 @@ class ScheduledMachineStatus(ApiModel):
     """Ready: settled as wanted. MachineReady: the machine's node is ready. SpotScheduleResolved: the schedule can be
     read. Scheduled: whether a machine is wanted, and who decided. Launchable: the next opening would work. Late:
     it is not ready, or not gone, in time. HostVacated: what is known of the server itself. StartMissed: why it did
-    not join in its last window."""
+    not join, or stay up, in its last window."""
     in_schedule: bool | None = None
     """The schedule's verdict, before enabled and killSwitch are considered."""
     ready: bool | None = None
@@ -226,6 +228,9 @@ class ScheduledMachineStatus(ApiModel):
     """The refusal that phase Error, or else condition Launchable, reports."""
     replacements: Replacements | None = None
     """Replacements that the schedule did not ask for."""
+    missed_windows: int | None = None
+    """Windows in a row in which the machine did not join, or was ready for under a tenth of the time. It lasts until
+    the machine has been ready for a tenth of a window, or its spec is changed."""
     launch_check_hash: str | None = None
     """Hash of the inputs of the dry runs that condition Launchable reports; they are repeated when it changes."""
     history: StatusHistory | None = None

@@ -182,7 +182,7 @@ class ReplicaHistory(ApiModel):
 
 
 class CapacityHistory(StatusHistory):
-    """The last periods and monthly totals, in at most 6.5 kB."""
+    """The last periods and monthly totals, in at most 8 kB."""
 
     replicas: ReplicaHistory | None = None
     """The time for which replicas were ready while the capacity was lent."""

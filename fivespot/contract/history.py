@@ -8,23 +8,30 @@ Periods and months are lines of text: as objects they would take three times the
 
 from __future__ import annotations
 
-from collections.abc import Iterator
 from contextlib import suppress
 from datetime import UTC, datetime, timedelta
 from typing import Annotated, Any, Final, TypeAlias
 
 import msgspec
 
-from .history_detail import month_of, offset, read_detail, read_offset, with_month, words_of_month
+from .history_detail import (
+    MONTHS,
+    month_of,
+    offset,
+    read_detail,
+    read_offset,
+    seconds_by_month,
+    with_month,
+    words_of_month,
+)
 from .history_outcomes import Lent, Return, Start, Stay, Totals
+from .history_windows import read_windows
 
-MONTHS: Final = 13
 PERIODS: Final = 14
 _PERIODS_BYTES: Final = 720
 """What is left of 2 kB when ``months`` and the instants are at its longest."""
 _EPOCH: Final = datetime(1970, 1, 1, tzinfo=UTC)
 _SECOND: Final = timedelta(seconds=1)
-_KEPT: Final = timedelta(days=31 * MONTHS)
 _LARGEST: Final = (9_999_999, 999_999, 999_999, 999_999, 999_999, 9_999_999, 9_999_999)
 _MONTH: Final = r"[0-9]{4}-(?:0[1-9]|1[0-2]) [0-9]{1,7}(?: [0-9]{1,6}){4}(?: [0-9]{1,7}){2}\n"
 _PERIOD: Final = r"[0-9T:-]{19}Z(?: -| [0-9]{1,12}){3}(?: late-start)?(?: late-handback)?\n"
@@ -45,6 +52,8 @@ class Period(msgspec.Struct, gc=False, omit_defaults=True, rename="camel"):
     :param leftover: it began with something that existed and was not wanted, so it is no activation.
     :param interrupted: it was ready, and then lost its node or its replicas while it was wanted.
     :param stalled: its removal has been stalled at some time.
+    :param ready_seconds: the time ready before ``ready_since``.
+    :param brief: its window has ended, and it was ready for under a tenth of it.
     """
 
     wanted: _Instant
@@ -61,6 +70,12 @@ class Period(msgspec.Struct, gc=False, omit_defaults=True, rename="camel"):
     leftover: bool = False
     interrupted: bool = False
     stalled: bool = False
+    ready_seconds: Annotated[int, msgspec.Meta(ge=0, le=2**31)] = 0
+    brief: bool = False
+
+    def time_ready(self, now: datetime) -> timedelta:
+        """Return for how long it has been ready in all."""
+        return self.ready_seconds * _SECOND + max(now - (self.ready_since or now), timedelta())
 
     def judged(
         self, end: datetime, *, back: datetime | None = None, seen_gone: bool = False, confirmed: bool = True
@@ -93,7 +108,7 @@ class Period(msgspec.Struct, gc=False, omit_defaults=True, rename="camel"):
         if self.leftover:
             return Start.NONE
         if self.ready or self.ready_since:
-            return Start.ON_TIME
+            return Start.BRIEF if self.brief else Start.ON_TIME
         return Start.PENDING if self.unwanted is None else Start.MISSED
 
     def _stay(self) -> Stay:
@@ -121,7 +136,7 @@ class History(msgspec.Struct, gc=False, omit_defaults=True):
 
     :param since: from when the totals count.
     :param updated: the latest instant in it. Nothing is recorded before that, whatever a clock says.
-    :param detail: as stored, so that damage to it affects nothing else.
+    :param detail: as stored, so that damage to it affects nothing else. The same goes for ``windows``.
     """
 
     since: _Instant
@@ -130,6 +145,7 @@ class History(msgspec.Struct, gc=False, omit_defaults=True):
     periods: Annotated[str, msgspec.Meta(pattern=rf"\A(?:{_PERIOD}){{0,{PERIODS}}}\Z", max_length=_PERIODS_BYTES)] = ""
     months: Annotated[str, msgspec.Meta(pattern=rf"\A(?:{_MONTH}){{0,{MONTHS}}}\Z")] = ""
     detail: Any = None
+    windows: Any = None
 
     def past(self) -> list[Period]:
         """Return the periods that have ended, oldest first."""
@@ -159,7 +175,16 @@ class History(msgspec.Struct, gc=False, omit_defaults=True):
             for instant, more in self.current.judged(now).detail_totals():
                 if (month := month_of(instant)) >= oldest:
                     found[month] = found.get(month, Totals()).plus(more)
+        if (windows := read_windows(self.windows)) is not None:
+            for month, more in windows.totals(now.astimezone(UTC)).items():
+                if month >= month_of(self.since):
+                    found[month] = found.get(month, Totals()).plus(more)
         return found
+
+    def lacks_windows(self, start: datetime) -> bool:
+        """Whether the time from ``start`` on was partly recorded without ``windows``, as by releases up to 0.6.0."""
+        windows = read_windows(self.windows)
+        return windows is None or windows.since > max(self.since, start)
 
     def append(self, period: Period) -> None:
         """Add the line of a past period, and drop the oldest if there is no room."""
@@ -204,13 +229,3 @@ def read_history(stored: object) -> History | None:
         if instant and (instant.tzinfo is not UTC or instant.microsecond or not _EPOCH <= instant <= history.updated):
             return None
     return history
-
-
-def seconds_by_month(start: datetime, end: datetime) -> Iterator[tuple[str, int]]:
-    """Divide the time between two instants in UTC among the months that are kept."""
-    if end - start > _KEPT:
-        start = end - _KEPT
-    while start < end:
-        following = datetime(start.year + start.month // 12, start.month % 12 + 1, 1, tzinfo=UTC)
-        yield month_of(start), (min(following, end) - start) // _SECOND
-        start = following

@@ -9,6 +9,7 @@ unknown fields. That is why the detail is apart from the history, and why its ma
 from __future__ import annotations
 
 from bisect import insort
+from collections.abc import Iterator
 from contextlib import suppress
 from datetime import UTC, datetime, timedelta
 from typing import Annotated, Final, TypeVar
@@ -17,12 +18,13 @@ import msgspec
 
 from .history_outcomes import MARKS, SILENT, Lent, Mark, Return, Start, Stay, Totals
 
+MONTHS: Final = 13
+
 _SECOND: Final = timedelta(seconds=1)
 _WEST: Final = timedelta(hours=12)
 _EAST: Final = timedelta(hours=14)
 """A month begins at most so much later, and earlier, in another zone than in UTC."""
-_MONTHS: Final = 13
-_KEPT: Final = timedelta(days=31 * _MONTHS)
+_KEPT: Final = timedelta(days=31 * MONTHS)
 _PERIODS_BYTES: Final = 1400
 _MARKS_BYTES: Final = 700
 _LARGEST: Final = 999_999_999
@@ -46,9 +48,9 @@ class Detail(msgspec.Struct, omit_defaults=True, rename="camel"):
 
     since: Annotated[datetime, msgspec.Meta(tz=True)]
     periods: Annotated[str, msgspec.Meta(pattern=rf"\A(?:{_PERIOD})*\Z", max_length=_PERIODS_BYTES)] = ""
-    months: Annotated[str, msgspec.Meta(pattern=rf"\A(?:{_MONTH}){{0,{_MONTHS}}}\Z")] = ""
+    months: Annotated[str, msgspec.Meta(pattern=rf"\A(?:{_MONTH}){{0,{MONTHS}}}\Z")] = ""
     period_marks: Annotated[str, msgspec.Meta(pattern=rf"\A(?:{_PERIOD_MARKS})*\Z", max_length=_MARKS_BYTES)] = ""
-    month_marks: Annotated[str, msgspec.Meta(pattern=rf"\A(?:{_MONTH_MARKS}){{0,{_MONTHS}}}\Z")] = ""
+    month_marks: Annotated[str, msgspec.Meta(pattern=rf"\A(?:{_MONTH_MARKS}){{0,{MONTHS}}}\Z")] = ""
 
     def kept(self) -> list[Lent]:
         """Return its periods, oldest first."""
@@ -78,22 +80,20 @@ class Detail(msgspec.Struct, omit_defaults=True, rename="camel"):
 
     def add_period(self, lent: Lent, now: datetime) -> None:
         """Count a period that has ended, and keep it if a report may need it later."""
-        earliest = lent.wanted - _WEST
-        latest = now + _EAST
-        near_turn = (earliest.year, earliest.month) != (latest.year, latest.month)
-        if near_turn or lent.start is Start.LATE or lent.handback is Return.LATE or lent.marks():
+        if is_near_turn(lent.wanted, now) or lent.start is Start.LATE or lent.handback is Return.LATE or lent.marks():
             self._keep(lent, now)
             self._count_marks(lent, 1)
         if lent.late_seconds is not None and lent.back is not None:
             self._count_lateness(month_of(lent.back), lent.late_seconds)
 
-    def revise_return(self, lent: Lent, outcome: Return, now: datetime) -> None:
-        """Give a past period's return another outcome, because evidence has arrived after its end."""
+    def revise_return(self, lent: Lent, outcome: Return, now: datetime) -> Return:
+        """Give a past period's return another outcome, because of later evidence; return the one that it had."""
         before = next((each for each in self.kept() if each.key == lent.key), lent)
         after = before._replace(handback=outcome, back=before.back or lent.back)
         self._count_marks(before, -1)
         self._count_marks(after, 1)
         self._keep(after, now)
+        return before.handback
 
     def add_duration(self, mark: Mark, month: str, seconds: int, *, longest_before: int) -> None:
         """Keep the second longest start or teardown of a month."""
@@ -153,6 +153,21 @@ def month_of(instant: datetime) -> str:
     return f"{instant.year:04}-{instant.month:02}"
 
 
+def is_near_turn(start: datetime, end: datetime) -> bool:
+    """Whether a month begins between two instants in any time zone."""
+    return month_of(start - _WEST) != month_of(end + _EAST)
+
+
+def seconds_by_month(start: datetime, end: datetime) -> Iterator[tuple[str, int]]:
+    """Divide the time between two instants in UTC among the months that are kept."""
+    if end - start > _KEPT:
+        start = end - _KEPT
+    while start < end:
+        following = datetime(start.year + start.month // 12, start.month % 12 + 1, 1, tzinfo=UTC)
+        yield month_of(start), (min(following, end) - start) // _SECOND
+        start = following
+
+
 def words_of_month(lines: str, month: str) -> list[str]:
     """Return what follows a month's name in lines by month; nothing if it has no line."""
     return lines.partition(month)[2].partition("\n")[0].split()
@@ -162,7 +177,7 @@ def with_month(lines: str, month: str, words: list[str]) -> str:
     """Return lines by month with a new line for one month, and without the oldest if there is no room."""
     by_month = {line[:7]: line for line in lines.splitlines()}
     by_month[month] = " ".join([month, *words])
-    return "\n".join(sorted(by_month.values())[-_MONTHS:]) + "\n"
+    return "\n".join(sorted(by_month.values())[-MONTHS:]) + "\n"
 
 
 def offset(instant: datetime | None, wanted: datetime) -> str:
@@ -198,6 +213,9 @@ def _period_line(lent: Lent) -> str:
 
 def _marks_line(lent: Lent) -> str:
     letters = "".join(mark.letter for mark in lent.marks())
+    if lent.start is Start.BRIEF:
+        # That implies the interruption, and release 0.6.0 reads no more than three letters.
+        letters = letters.replace(MARKS[Stay.INTERRUPTED].letter, "")
     return f"{_stored_key(lent)} {letters}\n" if letters else ""
 
 
@@ -205,7 +223,7 @@ def _read_period(words: list[str], letters: str) -> Lent:
     wanted = datetime.fromtimestamp(int(words[0]), UTC)
     ready, ready_until, back = (read_offset(word, wanted) for word in words[1:4])
     start = _marked(letters, Start.ON_TIME if ready else Start.NONE)
-    stay = _marked(letters, Stay.WHOLE if ready else Stay.NONE)
+    stay = Stay.INTERRUPTED if start is Start.BRIEF else _marked(letters, Stay.WHOLE if ready else Stay.NONE)
     handback = _marked(letters, Return.ON_TIME if back else Return.NONE)
     late_seconds = None
     if "s" in words:

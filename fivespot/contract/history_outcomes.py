@@ -27,9 +27,11 @@ class Start(Enum):
     ON_TIME = auto()
     """It was seen ready before it was late."""
     LATE = auto()
-    """It was not ready within ``readyTimeout``."""
+    """It was not ready within ``readyTimeout``. A machine's late start becomes a missed one if it never is."""
     MISSED = auto()
-    """The window ended before it was ready or late: it waited for its turn, was held, or had too little time."""
+    """The window ended before it was ready."""
+    BRIEF = auto()
+    """It was ready in time, but then for under a tenth of its window. So its stay was interrupted."""
 
 
 class Stay(Enum):
@@ -71,6 +73,7 @@ class Mark(NamedTuple):
 
 MARKS: Final[Mapping[Outcome, Mark]] = {
     Start.MISSED: Mark("m", "missed_starts"),
+    Start.BRIEF: Mark("b", "brief_stays"),
     Stay.INTERRUPTED: Mark("i", "interrupted_stays"),
     Return.UNSEEN: Mark("u", "unseen_handbacks"),
     Return.NOT_CONFIRMED: Mark("n", "unconfirmed_handbacks"),
@@ -91,6 +94,10 @@ class Totals(NamedTuple):
         the other nights; ``enough_for_teardown`` likewise. Releases up to 0.4.0 kept only the longest, so that stands
         for their months.
     :param silent_handbacks: the unconfirmed ones for which the guard of a silent host is relied on.
+    :param offered_seconds: the schedule's windows, less what people have withheld.
+    :param unmanaged_seconds: the time in which no manager reported, so that the windows are not known.
+    :param lacking: above 0 if a part of the month was recorded by a release up to 0.6.0, which lacks the three
+        figures before this one.
     """
 
     ready_seconds: int = 0
@@ -111,6 +118,10 @@ class Totals(NamedTuple):
     unseen_handbacks: int = 0
     unconfirmed_handbacks: int = 0
     silent_handbacks: int = 0
+    brief_stays: int = 0
+    offered_seconds: int = 0
+    unmanaged_seconds: int = 0
+    lacking: int = 0
 
     @classmethod
     def read(cls, line: str) -> Totals:

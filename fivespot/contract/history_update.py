@@ -15,10 +15,19 @@ from typing import Any, Final
 
 import msgspec
 
-from .history import History, Period, read_history, seconds_by_month
-from .history_detail import START_SECONDS, TEARDOWN_SECONDS, Detail, month_of, read_detail, words_of_month
+from .history import History, Period, read_history
+from .history_detail import (
+    START_SECONDS,
+    TEARDOWN_SECONDS,
+    Detail,
+    month_of,
+    read_detail,
+    seconds_by_month,
+    words_of_month,
+)
 from .history_outcomes import Return, Totals
-from .late import HANDBACK_OVERDUE, HELD_PAST_CLOSE, NODE_LOST, NOT_READY_IN_TIME
+from .history_windows import Windows, read_windows
+from .late import HANDBACK_OVERDUE, HELD_PAST_CLOSE, NODE_LOST, NOT_READY_IN_TIME, READY_TIMEOUT
 
 _SECOND: Final = timedelta(seconds=1)
 _COUNTERS: Final = Totals._fields.index("longest_start")
@@ -47,7 +56,10 @@ class Facts(msgspec.Struct, frozen=True, gc=False, kw_only=True):
     :param vacated: when the server of the last Machine was free, by its own receipt.
     :param unconfirmed_since: the time of the latest hand-back that is not confirmed.
     :param silent: the guard is relied on for that hand-back.
-    :param server_in_doubt: one of them concerns the server that it would be lent now.
+    :param offered: its schedule is active, and nobody withholds it.
+    :param next_change: the opening or close that its schedule announces.
+    :param brief: its window ends now, and it was ready for under a tenth of it.
+    :param in_parts: it can be of use without being ready, as a capacity that has some of its replicas.
     """
 
     now: datetime
@@ -69,7 +81,10 @@ class Facts(msgspec.Struct, frozen=True, gc=False, kw_only=True):
     vacated: datetime | None = None
     unconfirmed_since: datetime | None = None
     silent: bool = False
-    server_in_doubt: bool = False
+    offered: bool = False
+    next_change: datetime | None = None
+    brief: bool = False
+    in_parts: bool = False
 
 
 def advance(stored: object, facts: Facts) -> dict[str, Any]:
@@ -81,6 +96,8 @@ def advance(stored: object, facts: Facts) -> dict[str, Any]:
         stored = None
     now = max(now, history.updated)
     _Update(history, facts, now).run()
+    history.windows = read_windows(history.windows) or Windows(now)
+    history.windows.advance(now, offered=facts.offered, next_change=facts.next_change)
     result: dict[str, Any] = msgspec.to_builtins(history)
     if result != stored:
         result["updated"] = msgspec.to_builtins(now)
@@ -118,6 +135,7 @@ class _Update:
         """End the current period if it is over, begin one if that is due, and note what is true of it."""
         previous = self._history.current
         if previous is not None:
+            previous.brief = previous.brief or self._facts.brief
             if self._facts.missed:
                 previous.unwanted = previous.unwanted or self._now
                 self._note_late_handback(previous)
@@ -165,6 +183,7 @@ class _Update:
             period.unwanted = period.unwanted or self._now
         elif not facts.leaving:
             period.unwanted = None
+            period.brief = False
         removing = period.unwanted is not None and facts.leaving
         period.teardown = (period.teardown or self._now) if removing and not facts.draining else None
         # Once a stalled removal is repaired, its last steps look ordinary. So the stall is remembered to its end.
@@ -224,9 +243,10 @@ class _Update:
 
         unconfirmed_since = self._facts.unconfirmed_since
         confirmed = unconfirmed_since is None or unconfirmed_since <= period.wanted
-        if confirmed and self._facts.server_in_doubt and period.ready is None and not counted:
-            # The removal of a failed join neither frees that server nor leaves it in doubt a second time.
-            handed_back = False
+        if period.ready is None and not period.leftover and not self._facts.in_parts:
+            self._take_back_late_start(period)
+            # The removal of a failed join gives nothing back, unless jobs may have run on the server.
+            handed_back = handed_back and (counted or not confirmed or vacated is not None)
         lent = period.judged(back, back=back if handed_back else None, seen_gone=seen_gone, confirmed=confirmed)
         lent = lent._replace(silent=self._facts.silent)
         if handed_back and not counted:
@@ -246,9 +266,19 @@ class _Update:
             return
         period.late_handback = False
         # Lateness was counted when it was seen, which is between these two instants.
-        for month in (month_of(self._now), month_of(period.due)):
-            if self._history.counted(month).late_handbacks:
-                self._history.count(Totals(late_handbacks=-1), self._now, month)
+        self._uncount("late_handbacks", self._now, period.due)
+
+    def _take_back_late_start(self, period: Period) -> None:
+        """Leave a start that never succeeded to be counted as missed."""
+        if period.late_start:
+            period.late_start = False
+            self._uncount("late_starts", min(period.wanted + READY_TIMEOUT, self._now), period.wanted, self._now)
+
+    def _uncount(self, total: str, *instants: datetime) -> None:
+        """Subtract one from a total, in the month of the first of these instants that has any."""
+        for month in map(month_of, instants):
+            if getattr(self._history.counted(month), total):
+                self._history.count(Totals(**{total: -1}), self._now, month)
                 return
 
     def _make_last_handback_late(self) -> None:
@@ -258,8 +288,9 @@ class _Update:
         last = next((each for each in reversed(past) if each.existed), None)
         if last is None or last.gone is None or last.late_handback:
             return
-        self._detail().revise_return(last.as_recorded(last.gone), Return.LATE, self._now)
-        history.count(Totals(late_handbacks=1), self._now, month_of(last.gone))
+        before = self._detail().revise_return(last.as_recorded(last.gone), Return.LATE, self._now)
+        # The removal of a failed join was no hand-back until its Node showed otherwise.
+        history.count(Totals(handbacks=int(before is Return.NONE), late_handbacks=1), self._now, month_of(last.gone))
         last.late_handback = True
         history.periods = ""
         for period in past:
@@ -270,6 +301,7 @@ class _Update:
             return
         for month, seconds in seconds_by_month(period.ready_since, until):
             self._history.count(Totals(ready_seconds=seconds), until, month)
+        period.ready_seconds = period.time_ready(until) // _SECOND
         period.ready_since = None
         period.ready_until = until
 

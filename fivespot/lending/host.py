@@ -15,7 +15,8 @@ A schedule is active from 19:00 to 07:00. The machine has ``handback: {deadline:
 =====  =============  ==================================================================================================
 
 A guarded join that breaks off leaves a Machine that is never provisioned, and perhaps a kubelet that runs jobs. That
-night ends NOT_CONFIRMED too, whatever later attempts report, unless one succeeds and a receipt follows.
+night ends NOT_CONFIRMED too, whatever later attempts report, unless one succeeds and a receipt follows. Further joins
+of that server that break off take its place, because one look at the server answers for all of them.
 
 Without the guard the state is NO_EVIDENCE all night. It becomes NOT_CONFIRMED if the node was not Ready when last seen
 before its infrastructure was deleted: a provider that cannot reach a server lets its objects go all the same.
@@ -125,7 +126,8 @@ def follow_host(known: Host, facts: HostFacts) -> Host:
 
     if evidence is not None and _is_gone(evidence, facts):
         if evidence.doubt:
-            unconfirmed = (*unconfirmed, left_in_doubt(evidence, facts.now))[-_MOST_UNCONFIRMED:]
+            others = (each for each in unconfirmed if not _is_same_broken_join(each, evidence))
+            unconfirmed = (*others, left_in_doubt(evidence, facts.now))[-_MOST_UNCONFIRMED:]
         evidence = _once_gone(evidence) if machine is None else None
 
     if machine is not None:
@@ -156,6 +158,8 @@ def describe_doubt(handback: UnconfirmedHandback) -> str:
     if handback.silent:
         return f"{server} {describe_silence(handback)}"
     why = "its guard sent no receipt" if handback.reason == Reason.NO_RECEIPT else "its node was not Ready"
+    if handback.join_broke_off:
+        why = "its join broke off, and no Node had registered"
     return f"jobs may still run on {server}: {why} at the hand-back of {rfc3339(handback.since)}"
 
 
@@ -191,6 +195,11 @@ def _is_superseded(handback: UnconfirmedHandback, own_machine: MachineView) -> b
     return has_joined_again(handback, own_machine)
 
 
+def _is_same_broken_join(earlier: LentServer, later: LentServer) -> bool:
+    same_server = (earlier.server, earlier.provider_id) == (later.server, later.provider_id)
+    return same_server and earlier.join_broke_off and later.join_broke_off
+
+
 def _is_gone(evidence: HostStatus, facts: HostFacts) -> bool:
     if facts.machine is None:
         return not facts.machine_unknown
@@ -207,6 +216,7 @@ def left_in_doubt(evidence: HostStatus, now: datetime) -> UnconfirmedHandback:
         since=now,
         stop_time=evidence.stop_time if evidence.silent else None,
         silent_since=evidence.silent_since if evidence.silent else None,
+        join_broke_off=evidence.join_broke_off,
     )
 
 
@@ -223,7 +233,7 @@ def _once_gone(evidence: HostStatus) -> HostStatus:
 
 
 def _without_doubt(evidence: HostStatus) -> HostStatus:
-    return replace(evidence, doubt="", silent_since=None, stop_time_advanced=None)
+    return replace(evidence, doubt="", silent_since=None, stop_time_advanced=None, join_broke_off=False)
 
 
 def _gather(evidence: HostStatus | None, machine: MachineView, facts: HostFacts) -> HostStatus:
@@ -292,6 +302,8 @@ def _without_receipt(evidence: HostStatus, machine: MachineView, mark: GuardMark
     elif machine.head.labels.get(names.LABEL_STOP_AT) != STOP_NOW:
         evidence = with_sent_time(evidence, sent_time(machine.head), mark.stop_time, facts.now)
     evidence = with_silence(evidence, _silent_since(evidence, machine, facts), facts.now)
+    broke_off = evidence.join_broke_off or (facts.join_broke_off and not evidence.doubt)
+    evidence = replace(evidence, join_broke_off=broke_off and not machine.provisioned and not machine.node)
     if is_relied_on(evidence, facts.due_back or facts.now):
         return replace(evidence, doubt=Reason.HOST_SILENT.value)
     # Jobs may run without a Node on the Machine: a restored one lacks it for a while.

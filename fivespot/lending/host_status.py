@@ -27,6 +27,7 @@ class LentServer(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True, 
     provider_id: str = msgspec.field(default="", name="providerID")
     stop_time: _Instant | None = None
     silent_since: _Instant | None = None
+    join_broke_off: bool = False
 
     def __post_init__(self) -> None:
         if any(isinstance(value, datetime) and value.year not in _YEARS for value in msgspec.structs.astuple(self)):

@@ -9,12 +9,13 @@ from __future__ import annotations
 
 from collections.abc import Container, Iterable, Mapping
 from contextlib import suppress
-from datetime import datetime
+from datetime import UTC, datetime
 from typing import Annotated, Any, Final
 
 import msgspec
 
-from fivespot.contract.history import MONTHS, read_history
+from fivespot.contract.history import read_history
+from fivespot.contract.history_detail import MONTHS
 from fivespot.contract.history_outcomes import Totals
 from fivespot.runtime.objects import Object
 
@@ -35,7 +36,7 @@ class Account(msgspec.Struct, frozen=True, omit_defaults=True):
 
     def totals(self, _now: datetime | None = None) -> dict[str, Totals]:
         """Return the totals by month, as a history does."""
-        return {line[:7]: Totals.read(line) for line in self.months.splitlines()}
+        return {line[:7]: _read_month(line) for line in self.months.splitlines()}
 
 
 class Ledger(msgspec.Struct, frozen=True, omit_defaults=True):
@@ -82,7 +83,20 @@ def read_ledger(status: Mapping[str, Any]) -> Ledger:
 def account_of(member: Object, now: datetime) -> Account | None:
     """Return what the history of a ScheduledMachine has counted; None if that is nothing."""
     history = read_history((member.decode(truncate=True).get("status") or {}).get("history"))
-    return _account(history.since, totals, member.head.name) if history and (totals := history.totals(now)) else None
+    if history is None or not (totals := history.totals(now)):
+        return None
+    for month, counted in totals.items():
+        totals[month] = counted._replace(lacking=int(history.lacks_windows(_first_instant(month))))
+    return _account(history.since, totals, member.head.name)
+
+
+def _read_month(line: str) -> Totals:
+    totals = Totals.read(line)
+    return totals if len(line.split()) > len(Totals._fields) else totals._replace(lacking=1)
+
+
+def _first_instant(month: str) -> datetime:
+    return datetime(max(int(month[:4]), 1), int(month[5:]), 1, tzinfo=UTC)
 
 
 def _sum(accounts: Iterable[Account]) -> Account | None:
@@ -99,5 +113,5 @@ def _account(since: datetime, totals: Mapping[str, Totals], name: str = "") -> A
     kept = sorted(totals)[-MONTHS:]
     if len(kept) < len(totals):
         with suppress(ValueError):
-            since = max(since, datetime.fromisoformat(f"{kept[0]}-01T00:00:00Z"))
+            since = max(since, _first_instant(kept[0]))
     return Account(since, "".join(f"{month} {' '.join(map(str, totals[month]))}\n" for month in kept), name)

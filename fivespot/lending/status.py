@@ -264,6 +264,11 @@ class Status:
         return read_unconfirmed(self.raw)
 
     @property
+    def missed_windows(self) -> int:
+        """The windows in a row in which it did not join, or was ready for under a tenth of the time."""
+        return max(self._number("missedWindows") or 0, 0)
+
+    @property
     def refusal(self) -> RefusedRequest | None:
         """The request whose refusal phase Error, or else condition Launchable, reports."""
         return read_refusal(self.raw)

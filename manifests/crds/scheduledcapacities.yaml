@@ -507,6 +507,12 @@ spec:
                       stalled:
                         description: Whether its removal has been stalled.
                         type: boolean
+                      readySeconds:
+                        description: Seconds for which it was ready before readySince.
+                        type: integer
+                      brief:
+                        description: Whether its window has ended, and it was ready for under a tenth of it.
+                        type: boolean
                   periods:
                     description: 'Up to 14 past periods, one a line: the time wanted; the seconds from then until
                       ready, unwanted and gone, or a dash for never; late-start and late-handback where they apply.'
@@ -537,13 +543,47 @@ spec:
                         type: string
                       periodMarks:
                         description: 'Further outcomes of periods, one a line: the first two words of the period''s
-                          line, and the letters m for a missed start, i for an interrupted stay, u for a return
-                          that was not seen, n for one that was not confirmed, and q beside n if the host was silent.'
+                          line, and the letters m for a missed start, i for an interrupted stay, b for one that
+                          was also too brief, u for a return that was not seen, n for one that was not confirmed,
+                          and q beside n if the host was silent.'
                         type: string
                       monthMarks:
                         description: 'Up to 13 months in UTC, one a line: the month, each letter of periodMarks
                           with its count, and s and t with the seconds of the second longest start and teardown.'
                         type: string
+                  windows:
+                    description: The time that was offered, and the time without a manager.
+                    type: object
+                    properties:
+                      since:
+                        description: Time from which both are counted.
+                        type: string
+                        format: date-time
+                        maxLength: 64
+                      offeredSince:
+                        description: Beginning of the time offered that the months do not include yet.
+                        type: string
+                        format: date-time
+                        maxLength: 64
+                      nextChange:
+                        description: The opening or close that the schedule has announced. Once it is ten minutes
+                          past, the time since then counts as without a manager.
+                        type: string
+                        format: date-time
+                        maxLength: 64
+                      months:
+                        description: 'Up to 13 months in UTC, one a line: the month, the seconds offered, and the
+                          seconds without a manager.'
+                        type: string
+                      spans:
+                        description: 'Times without a manager, and times offered near the turn of a month, one a
+                          line: the beginning in Unix seconds, the length in seconds, and u for the former.'
+                        type: string
+                      spansSince:
+                        description: Time from which spans is complete, if older ones were dropped.
+                        type: string
+                        format: date-time
+                        maxLength: 64
                   replicas:
                     description: The time for which replicas were ready while the capacity was lent.
                     type: object

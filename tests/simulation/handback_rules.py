@@ -283,11 +283,17 @@ class _Rules:
         late_again = [at for at in given_up if may_be_overdue & Spans([(at, (~(going | unseen)).first(at))])]
         outlasted = len(list(self.outlasted_deadlines()))
         lives = len(self.lives)
+        # B14.8, B18.3: a Machine that never comes up is a missed start, and no hand-back unless its removal is late.
+        came_up = self.seen(ready)
+        never_up = [life for life in self.lives if not Spans.where(life.ready)]
+        removed_in_time = sum(not may_be_overdue & self.noticed([(life.created, life.gone)]) for life in never_up)
+        late_starts = sum(life in came_up for life in self.seen(slow))
+        most_handbacks = lives - removed_in_time + len(unserved & self.running) + len(late_again) + outlasted
         expected = {
             "seconds ready": (ready.seconds - blur, ready.seconds + blur),
             "activations": (lives, lives + len(unserved) + len(given_up) + outlasted),
-            "late starts": (len(self.seen(slow)), len(may_be_slow & self.may_be_wanted & self.attended)),
-            "hand-backs": (lives, lives + len(unserved & self.running) + len(late_again) + outlasted),
+            "late starts": (late_starts, len(may_be_slow & self.may_be_wanted & self.attended)),
+            "hand-backs": (len(came_up), most_handbacks),
             "late hand-backs": (len(self.seen(overdue)), len(may_be_overdue) + outlasted),
         }
         self.counts["histories"] += 1

@@ -26,6 +26,7 @@ _VARYING = re.compile(
     r"|\b[0-9a-f]{8}(-[0-9a-f-]{27})?\b"  # uids, and names that are made of them
     r"|\bv?\d+\.\d+\.\d+"  # releases
     r"|(?<=hand-backs in )\d{4}-\d\d|\b\d+\.\d(?= \d)|(?<=- - )\d{4}-\d\d-\d\d"  # a report's month, hours and SINCE
+    r"|[\d,.]+ h ready of [\d,.]+ h offered \([^)]+\)"
 )
 
 

@@ -9,7 +9,7 @@ conditions:
   Launchable: The next opening would create the machine as specified.
   Late: The machine is not ready, or not gone, in time. Absent while it is on time.
   HostVacated: True if the guard has confirmed that the server is free, False while a guarded server is lent, Unknown while a hand-back is not confirmed. Absent otherwise.
-  StartMissed: A window has ended in which the machine never became ready. The message keeps the cause until it joins or its spec is changed.
+  StartMissed: A window has ended in which the machine never became ready, or was ready for under a tenth of the time. The message keeps the cause until it joins or its spec is changed.
   Reconciling: A change is in progress.
   Stalled: Nothing will change until a person acts.
   Paused: A pause, a hold or an administrator's stop keeps the machine as it is.
@@ -74,9 +74,9 @@ reasons:
   HandbackNotConfirmed: A Machine is gone, and its jobs may still run on the server. Repeated when the ScheduledMachine is deleted.
   HostSilent: A guarded host is off or cut off, and its guard knew the deadline. The hand-back is not confirmed, and needs no action.
   TeardownOverdue: The server runs no jobs, but its Machine has stayed for an hour past the deadline.
-  MissedOnce: The machine did not join in its last window.
-  MissedTwice: The machine did not join in its last two windows.
-  MissedRepeatedly: The machine did not join in three or more windows in a row.
+  MissedOnce: The machine did not join, or stay up, in its last window.
+  MissedTwice: The machine did not join, or stay up, in its last two windows.
+  MissedRepeatedly: The machine did not join, or stay up, in three or more windows in a row.
   NoReceipt: The Machine went without a receipt from its guard.
   NodeNotReady: The node was not Ready before its infrastructure was deleted, so the clean-up may have missed the server.
   ReceiptReceived: The guard has stopped the kubelet and the cluster's containers. The message says when and why.

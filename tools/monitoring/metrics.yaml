@@ -314,7 +314,7 @@ Lending:
   - name: fivespot_machine_late_starts_total
     type: counter
     labels: [namespace]
-    meaning: Activations that were not ready in time.
+    meaning: Activations that were not ready in time, including those that the report then counts as missed starts.
     panels:
       - title: Share on time, last day
         unit: percentunit
@@ -324,12 +324,17 @@ Lending:
   - name: fivespot_machine_handbacks_total
     type: counter
     labels: [namespace]
-    meaning: Hand-backs that have ended or are late.
+    meaning: Hand-backs that have ended or are late. The removal of a failed join is none, unless jobs may have run.
 
   - name: fivespot_machine_unconfirmed_handbacks_total
     type: counter
     labels: [namespace]
     meaning: Hand-backs that were not late, and not confirmed.
+
+  - name: fivespot_machine_silent_handbacks_total
+    type: counter
+    labels: [namespace]
+    meaning: The unconfirmed hand-backs of silent servers. The shares on time leave them out.
 
   - name: fivespot_machine_late_handbacks_total
     type: counter
@@ -341,11 +346,11 @@ Lending:
         colours: {red: 0, orange: 0.99, green: 1}
         unit: percentunit
         queries:
-          share: 1 - (sum(increase($metric[30d])) + (sum(increase(fivespot_machine_unconfirmed_handbacks_total[30d])) or vector(0))) / (sum(increase(fivespot_machine_handbacks_total[30d])) > 0)
+          share: 1 - (sum(increase($metric[30d])) + (sum(increase(fivespot_machine_unconfirmed_handbacks_total[30d])) or vector(0)) - (sum(increase(fivespot_machine_silent_handbacks_total[30d])) or vector(0))) / (sum(increase(fivespot_machine_handbacks_total[30d])) - (sum(increase(fivespot_machine_silent_handbacks_total[30d])) or vector(0)) > 0)
       - title: Share on time, last day
         unit: percentunit
         queries:
-          hand-backs: 1 - (sum(increase($metric[1d])) + (sum(increase(fivespot_machine_unconfirmed_handbacks_total[1d])) or vector(0))) / (sum(increase(fivespot_machine_handbacks_total[1d])) > 0)
+          hand-backs: 1 - (sum(increase($metric[1d])) + (sum(increase(fivespot_machine_unconfirmed_handbacks_total[1d])) or vector(0)) - (sum(increase(fivespot_machine_silent_handbacks_total[1d])) or vector(0))) / (sum(increase(fivespot_machine_handbacks_total[1d])) - (sum(increase(fivespot_machine_silent_handbacks_total[1d])) or vector(0)) > 0)
 
 Schedules:
   - name: fivespot_spot_schedule_transitions_total

@@ -30,7 +30,7 @@ from .shared import (
 @timezone_option
 @cluster_options
 def report(**given: Any) -> None:
-    """Show for how long machines were lent, and how often they were late.
+    """Show for how many of the offered hours machines were ready, and how often they were late.
 
     \b
     fivespot report                                   this month, by machine

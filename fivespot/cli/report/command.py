@@ -33,7 +33,7 @@ def report(
     png: str | None,
     cluster: ClusterFlags,
 ) -> None:
-    """Show for how long machines were lent, and how often they were late."""
+    """Show for how many of the offered hours machines were ready, and how often they were late."""
     if month is not None and not re.fullmatch(r"all|2[0-9]{3}-(0[1-9]|1[0-2])", month):
         raise ConfigError(f"--month {month!r}: write a year and a month, such as 2027-01, or all")
     if names and all_namespaces:

@@ -12,14 +12,23 @@ from typing import Final
 
 from fivespot.cli.console import table
 from fivespot.cli.timeline.formats import share
-from fivespot.cli.zones import local
+from fivespot.cli.zones import local, moment
 from fivespot.runtime.objects import rfc3339
 from fivespot.schedule import Zone
 from fivespot.views.wording import count
 
-from .rows import Report, Row, failed_returns, failed_starts
+from .rows import Report, Row, doubtful_returns, failed_returns, failed_starts
 
-_OCCASIONAL: Final = ("MISSED STARTS", "INTERRUPTED", "NOT CONFIRMED", "NOT SEEN BACK")
+_UNKNOWN: Final = "?"
+_OCCASIONAL: Final = (
+    "NO MANAGER",
+    "MISSED STARTS",
+    "TOO BRIEF",
+    "INTERRUPTED",
+    "NOT CONFIRMED",
+    "SILENT",
+    "NOT SEEN BACK",
+)
 """Columns that the table has only where they count something."""
 _MONTH: Final = (
     "jan(?:uary)?|feb(?:ruary)?|mar(?:ch)?|apr(?:il)?|may|june?|july?|aug(?:ust)?|sep(?:t|tember)?|oct(?:ober)?"
@@ -36,7 +45,7 @@ def as_text(report: Report, *, all_namespaces: bool) -> str:
     """Return the table, with a line of totals and notes on what it cannot know."""
     by_namespace = report.by == "namespace"
     total_cells = _cells(report.total, report.zone)
-    hidden = {heading for heading in _OCCASIONAL if total_cells[heading] in ("0", "-")}
+    hidden = {heading for heading in _OCCASIONAL if total_cells[heading] in ("0", "0.0", "-", _UNKNOWN)}
     if all(row.replica_seconds == row.totals.ready_seconds for row in report.rows):
         # Without capacities the column would repeat the hours.
         hidden.add("REPLICA HOURS")
@@ -81,14 +90,23 @@ def back_on_time(row: Row) -> str:
     return _share_without(failed_returns(row.totals), row.returns)
 
 
+def hours_had(row: Row) -> str:
+    """Say for how long a row was ready, and of how many hours that were offered if those are known."""
+    totals = row.totals
+    if totals.lacking or not totals.offered_seconds:
+        return f"{totals.ready_seconds / 3600:,.1f} h ready"
+    had = share(timedelta(seconds=totals.ready_seconds), timedelta(seconds=totals.offered_seconds))
+    return f"{totals.ready_seconds / 3600:,.1f} h ready of {totals.offered_seconds / 3600:,.1f} h offered ({had})"
+
+
 def faults(row: Row) -> str:
     """Say in a few words what went wrong in a row; "" if nothing did."""
     totals = row.totals
     parts = []
     if totals.late_handbacks:
         parts.append(f"{totals.late_handbacks} late back" + f" ({_minutes_late(row)} min)" * bool(totals.measured_late))
-    if totals.unconfirmed_handbacks:
-        parts.append(f"{totals.unconfirmed_handbacks} not confirmed{_silent_share(row)}")
+    if doubtful := doubtful_returns(totals):
+        parts.append(f"{doubtful} not confirmed")
     if totals.unseen_handbacks:
         parts.append(f"{totals.unseen_handbacks} not seen back")
     if row.never_up:
@@ -97,13 +115,18 @@ def faults(row: Row) -> str:
         parts.append(count(totals.late_starts, "late start"))
     if totals.missed_starts:
         parts.append(count(totals.missed_starts, "missed start"))
-    if totals.interrupted_stays:
+    if totals.brief_stays:
+        parts.append(f"{totals.brief_stays} too brief")
+    if totals.interrupted_stays > totals.brief_stays:
         parts.append(f"{totals.interrupted_stays} interrupted")
     return ", ".join(parts)
 
 
-def _silent_share(row: Row) -> str:
-    return f" ({row.totals.silent_handbacks} silent)" if row.totals.silent_handbacks else ""
+def _as_far_as_known(row: Row, amount: int, text: str) -> str:
+    """Mark a figure that an earlier release did not record for all of the time."""
+    if not row.totals.lacking:
+        return text
+    return f"{text}+" if amount else _UNKNOWN
 
 
 def _share_without(late: int, whole: int) -> str:
@@ -112,12 +135,16 @@ def _share_without(late: int, whole: int) -> str:
 
 def _minutes_late(row: Row) -> str:
     if row.unmeasured and not row.totals.measured_late:
-        return "?"
+        return _UNKNOWN
     return f"{math.ceil(row.totals.late_seconds / 60)}{'+' * bool(row.unmeasured)}"
 
 
 def _notes(report: Report) -> Iterator[str]:
     total = report.total
+    if total.since is not None:
+        yield f"{hours_had(total)}. These are hours ready, not hours used."
+    if total.totals.unmanaged_seconds:
+        yield _outage_note(report)
     if len(report.rows) > 1 and any(total.trouble):
         worst = max(report.rows, key=lambda row: row.trouble)
         shares_namespace = all(row.namespace == worst.namespace for row in report.rows)
@@ -126,7 +153,10 @@ def _notes(report: Report) -> Iterator[str]:
     if total.lead_time or total.reserve:
         yield "LEAD TIME and RESERVE are the leadTime and handback.reserve that were enough for all but a worst night."
     if total.totals.silent_handbacks:
-        yield "A silent server was off or cut off, and its guard knew the deadline. It is neither late nor on time."
+        yield "A silent server was off or cut off, and its guard knew the deadline. BACK ON TIME leaves it out."
+    if total.totals.lacking:
+        yield "? and + mark figures that releases up to 0.6.0 did not record: OFFERED, NO MANAGER and TOO BRIEF."
+        yield "Those releases also counted most missed starts as late starts and as hand-backs."
     if total.unmeasured:
         yield f"MINUTES LATE lacks {count(total.unmeasured, 'late hand-back')} whose length is not recorded."
     if sum(row.objects for row in report.rows) > total.objects:
@@ -137,20 +167,32 @@ def _notes(report: Report) -> Iterator[str]:
         yield f"No record of this time for {count(total.unrecorded, 'machine')}; it begins with a status write."
 
 
+def _outage_note(report: Report) -> str:
+    when = "for the hours in NO MANAGER"
+    if (outage := report.longest_outage) is not None:
+        start, end = (moment(report.zone, each.replace(second=0)) for each in (outage.start, outage.end))
+        when = f"since {start}" if outage.end == report.now else f"from {start} to {end}"
+    return f"No manager reported {when}. OFFERED and the starts lack the windows of that time."
+
+
 def _cells(row: Row, zone: Zone) -> dict[str, str]:
     """Return the cells of a row by their headings."""
     totals = row.totals
     cells = {
         "HOURS": f"{totals.ready_seconds / 3600:.1f}",
+        "OFFERED": _as_far_as_known(row, totals.offered_seconds, f"{totals.offered_seconds / 3600:.1f}"),
+        "NO MANAGER": _as_far_as_known(row, totals.unmanaged_seconds, f"{totals.unmanaged_seconds / 3600:.1f}"),
         "REPLICA HOURS": f"{row.replica_seconds / 3600:.1f}",
         "ACTIVATIONS": str(totals.activations),
         "LATE STARTS": str(totals.late_starts),
         "MISSED STARTS": str(totals.missed_starts),
+        "TOO BRIEF": _as_far_as_known(row, totals.brief_stays, str(totals.brief_stays)),
         "UP ON TIME": up_on_time(row),
         "INTERRUPTED": str(totals.interrupted_stays),
         "LATE BACK": str(totals.late_handbacks),
         "MINUTES LATE": _minutes_late(row),
-        "NOT CONFIRMED": f"{totals.unconfirmed_handbacks}{_silent_share(row)}",
+        "NOT CONFIRMED": str(doubtful_returns(totals)),
+        "SILENT": str(totals.silent_handbacks),
         "NOT SEEN BACK": str(totals.unseen_handbacks),
         "BACK ON TIME": back_on_time(row),
         "LEAD TIME": _advice(row.lead_time),
@@ -167,6 +209,7 @@ def _advice(enough: timedelta | None) -> str:
 
 def _values(row: Row) -> dict[str, object]:
     totals = row.totals
+    known = row.since is not None and not totals.lacking
     return {
         "machines": row.objects,
         "withoutRecord": row.unrecorded,
@@ -191,4 +234,7 @@ def _values(row: Row) -> dict[str, object]:
         "unseenHandbacks": totals.unseen_handbacks,
         "unconfirmedHandbacks": totals.unconfirmed_handbacks,
         "silentHandbacks": totals.silent_handbacks,
+        "briefStays": totals.brief_stays if known else None,
+        "hoursOffered": round(totals.offered_seconds / 3600, 4) if known else None,
+        "hoursWithoutManager": round(totals.unmanaged_seconds / 3600, 4) if known else None,
     }

@@ -5,12 +5,14 @@ from __future__ import annotations
 from collections.abc import Sequence
 from dataclasses import dataclass
 from datetime import UTC, date, datetime, timedelta
+from functools import reduce
 from typing import Final, NamedTuple, Self
 
 from fivespot.cli.zones import start_of
 from fivespot.contract.history import History
 from fivespot.contract.history_detail import read_detail
 from fivespot.contract.history_outcomes import Lent, Return, Start, Totals
+from fivespot.contract.history_windows import Span, read_windows
 from fivespot.contract.late import READY_TIMEOUT
 from fivespot.schedule import Zone
 
@@ -37,12 +39,14 @@ class Month(NamedTuple):
 class Periods:
     """The periods that a history still has, the running one included.
 
+    :param spans: the times without a manager, and those that were offered near the turn of a month.
     :param recorded: when the history began.
     :param all_since: from when it has every period.
     :param notable_since: from when it has every one that had a fault or was near the turn of a month.
     """
 
     lent: Sequence[Lent]
+    spans: Sequence[Span]
     recorded: datetime
     all_since: datetime
     notable_since: datetime
@@ -62,7 +66,12 @@ class Periods:
         since = past[0].wanted if past and len(past) + (current is not None) < activations else history.since
         # The detail knows more of a period than its line in the history does.
         distinct = list({each.key: each for each in lent if each.end - now < _LONGEST}.values())
-        return cls(distinct, min(history.since, now), min(since, now), min(since, detail.since if detail else since))
+        notable_since = min(since, detail.since if detail else since)
+        spans = []
+        if (windows := read_windows(history.windows)) is not None:
+            spans = [*windows.kept(), *windows.running(now)]
+            notable_since = max(notable_since, windows.spans_since or notable_since)
+        return cls(distinct, spans, min(history.since, now), min(since, now), notable_since)
 
     def know(self, start: datetime, end: datetime) -> bool:
         """Whether all that happened between two instants near the turn of a month is among them."""
@@ -70,7 +79,7 @@ class Periods:
 
     def between(self, start: datetime, end: datetime) -> Totals:
         """Return what they have counted between two instants, without the longest start and teardown."""
-        total = Totals()
+        total = reduce(Totals.plus, (span.totals_between(start, end) for span in self.spans), Totals())
         for each in self.lent:
             ready = timedelta()
             if each.ready is not None and each.ready_until is not None:

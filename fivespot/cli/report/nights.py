@@ -13,6 +13,7 @@ from typing import Final, NamedTuple
 
 from fivespot.cli.zones import local
 from fivespot.contract.history_outcomes import Lent, Return, Start, Stay
+from fivespot.contract.history_windows import Span
 
 from .months import late_start_at
 from .rows import Report, Row
@@ -27,12 +28,15 @@ class Outcome(IntEnum):
 
     NOT_KEPT = 1
     LENT = 2
-    LATE_START = 3
-    NOT_SEEN_BACK = 4
-    INTERRUPTED = 5
-    NEVER_UP = 6
-    NOT_CONFIRMED = 7
-    LATE_BACK = 8
+    NO_MANAGER = 3
+    SILENT = 4
+    LATE_START = 5
+    NOT_SEEN_BACK = 6
+    INTERRUPTED = 7
+    BRIEF = 8
+    NEVER_UP = 9
+    NOT_CONFIRMED = 10
+    LATE_BACK = 11
 
 
 _FAILED_RETURNS: Final = {
@@ -65,6 +69,10 @@ def nights(report: Report, row: Row) -> dict[date, Night]:
         forgotten = max(first, _date(report, periods.recorded)), min(last, _date(report, periods.all_since) - _DAY)
         events = [(day, Night(Outcome.NOT_KEPT)) for day in _days(*forgotten)]
         events += (event for lent in periods.lent for event in _events(report, lent, first, last))
+        outages = (span for span in periods.spans if span.unmanaged)
+        events += (
+            (day, Night(Outcome.NO_MANAGER)) for span in outages for day in _nights_of(report, span, first, last)
+        )
         for day, night in events:
             if first - _DAY <= day <= last:
                 found[day] = max(night, found.get(day, night))
@@ -86,10 +94,19 @@ def _events(report: Report, lent: Lent, first: date, last: date) -> Iterator[tup
         yield begins, Night(Outcome.LATE_START if lent.ready else Outcome.NEVER_UP)
     if lent.start is Start.MISSED and counts(lent.wanted):
         yield begins, Night(Outcome.NEVER_UP)
+    if lent.start is Start.BRIEF and counts(lent.wanted):
+        yield begins, Night(Outcome.BRIEF)
     if lent.stay is Stay.INTERRUPTED and counts(lent.wanted):
         yield begins, Night(Outcome.INTERRUPTED)
     if lent.handback in _FAILED_RETURNS and lent.back is not None and counts(lent.back):
-        yield night_before(lent.back), Night(_FAILED_RETURNS[lent.handback], lent.late_seconds or 0)
+        silent = lent.silent and lent.handback is Return.NOT_CONFIRMED
+        outcome = Outcome.SILENT if silent else _FAILED_RETURNS[lent.handback]
+        yield night_before(lent.back), Night(outcome, lent.late_seconds or 0)
+
+
+def _nights_of(report: Report, outage: Span, first: date, last: date) -> Iterator[date]:
+    begins = _date(report, outage.start)
+    return _days(max(begins, first), min(max(begins, _date(report, outage.end) - _DAY), last))
 
 
 def _span(report: Report) -> tuple[date, date]:

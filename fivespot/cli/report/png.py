@@ -16,12 +16,13 @@ from fivespot.cli.picture import FAINT, INK, label, picture
 from fivespot.cli.zones import local
 from fivespot.views.wording import count
 
-from .formats import back_on_time, faults, up_on_time
+from .formats import back_on_time, faults, hours_had, up_on_time
 from .nights import Night, Outcome, dates, nights
 from .rows import Report, Row
 
 _MOST_ROWS: Final = 60
-_MARGINS: Final = (1.9, 2.9, 1.4, 0.85)
+_MARGINS: Final = (1.9, 2.9, 1.4, 1.0)
+_LEGEND_COLUMNS: Final = 7
 _ROW_INCHES: Final = 0.21
 _LATE: Final = (
     (5, "#f4a9a0", "back up to 5 min late"),
@@ -35,6 +36,9 @@ _OTHERS: Final = {
     Outcome.NOT_CONFIRMED: ("#c257b8", "not confirmed"),
     Outcome.NOT_SEEN_BACK: ("#8d979c", "not seen back"),
     Outcome.INTERRUPTED: ("#9cc3ec", "interrupted"),
+    Outcome.BRIEF: ("#4f93d6", "too brief"),
+    Outcome.SILENT: ("#e3cfe6", "silent"),
+    Outcome.NO_MANAGER: ("#4a4f52", "no manager"),
     Outcome.NEVER_UP: ("#5d5fa8", "never came up"),
     Outcome.NOT_KEPT: ("#edf0f1", "no longer kept"),
 }
@@ -55,7 +59,7 @@ def draw(report: Report) -> bytes:
         axes.add_collection(PatchCollection(cells, match_original=True))
         _legend(axes, {cell.get_facecolor() for cell in cells}, len(report.rows) - len(rows))
 
-    parts = [f"{total.totals.ready_seconds / 3600:,.1f} h lent"]
+    parts = [hours_had(total)]
     parts += [f"{back_on_time(total)} back on time"] * bool(total.returns)
     parts += [f"{up_on_time(total)} up on time"] * bool(total.starts)
     if total.since and total.since > report.start:
@@ -78,12 +82,14 @@ def _frame(axes: Axes, report: Report, rows: Sequence[Row], days: Sequence[date]
     place = axes.get_yaxis_transform()
     for number, (row, name) in enumerate(zip(rows, axes.get_yticklabels(), strict=True)):
         hours = f"{row.totals.ready_seconds / 3600:,.0f} h" if row.since else "-"
-        axes.text(1.1, number, hours, transform=place, fontsize=8, va="center", ha="right", color=INK)
-        words = textwrap.shorten(faults(row), 42, placeholder=" …") if row.since else "no record"
+        if row.since and not row.totals.lacking:
+            hours = f"{row.totals.ready_seconds / 3600:,.0f} of {row.totals.offered_seconds / 3600:,.0f} h"
+        axes.text(1.15, number, hours, transform=place, fontsize=8, va="center", ha="right", color=INK)
+        words = textwrap.shorten(faults(row), 36, placeholder=" …") if row.since else "no record"
         worst = not number and any(row.trouble)
         name.set_fontweight("bold" if worst else "normal")
         colour = _LATE[-1][1] if row.totals.late_handbacks else INK if any(row.trouble) else FAINT
-        axes.text(1.12, number, words, transform=place, fontsize=7.5, va="center", color=colour)
+        axes.text(1.17, number, words, transform=place, fontsize=7.5, va="center", color=colour)
 
 
 def _cell(axes: Axes, column: int, row: int, night: Night) -> Rectangle:
@@ -107,7 +113,7 @@ def _legend(axes: Axes, used: set[object], left_out: int) -> None:
         handles=handles,
         loc="upper left",
         bbox_to_anchor=(0, 0),
-        ncols=len(handles),
+        ncols=min(len(handles), _LEGEND_COLUMNS),
         frameon=False,
         fontsize=7.5,
         handlelength=1.1,
@@ -115,6 +121,8 @@ def _legend(axes: Axes, used: set[object], left_out: int) -> None:
         borderpad=0,
         borderaxespad=0.9,
     )
-    note = "A night has the date on which it begins; a number is the minutes late."
+    note = (
+        "A night has the date on which it begins; a number is the minutes late. Hours are hours ready, not hours used."
+    )
     note += f" Left out: {count(left_out, 'row')} that are no worse." * bool(left_out)
-    axes.annotate(note, (0, 0), (6, -32), "axes fraction", "offset points", fontsize=7.5, color=FAINT)
+    axes.annotate(note, (0, 0), (6, -44), "axes fraction", "offset points", fontsize=7.5, color=FAINT)

@@ -12,6 +12,7 @@ from typing import Final
 
 from fivespot.contract.history import History
 from fivespot.contract.history_outcomes import Return, Start, Totals
+from fivespot.contract.history_windows import Span
 from fivespot.lending.kinds import Children
 from fivespot.schedule import Zone, load_zone
 from fivespot.views.wording import natural
@@ -55,7 +56,8 @@ class Row:
     :param unrecorded: those of the objects that have no history.
     :param replica_seconds: the time ready of each machine, and of each replica of a capacity.
     :param starts: the activations that count for :attr:`up_on_time`, as ``returns`` do for :attr:`back_on_time`. Of an
-        object that was never ready these are the failed ones only: it did nothing on time. A pending start is none yet.
+        object that was never ready these are the failed ones only: it did nothing on time. A pending start is none yet,
+        and a silent hand-back is no return.
     :param partly_utc: whether some of it could only be counted by the month in UTC.
     :param first_since: from when the first of them is counted, and so how far the totals reach back.
     """
@@ -75,8 +77,11 @@ class Row:
 
     @property
     def on_time(self) -> float | None:
-        """The share of all hand-backs that were neither late nor unconfirmed, also of machines that never came up."""
-        return _share_without(self.totals.late_handbacks + self.totals.unconfirmed_handbacks, self.totals.handbacks)
+        """The share of hand-backs that were neither late nor unconfirmed, without the silent ones."""
+        totals = self.totals
+        return _share_without(
+            totals.late_handbacks + doubtful_returns(totals), totals.handbacks - totals.silent_handbacks
+        )
 
     @property
     def up_on_time(self) -> float | None:
@@ -137,6 +142,14 @@ class Report:
     def title(self) -> str:
         return f"{self.month.name} ({self.zone.name})" if self.month else "all recorded months"
 
+    @property
+    def longest_outage(self) -> Span | None:
+        """The longest time without a manager that is still kept, and reaches into the report's time."""
+        end = self.month.end if self.month else self.now
+        spans = (span for periods in self.total.periods for span in periods.spans if span.unmanaged)
+        within = (span for span in spans if span.start < end and self.start < span.end)
+        return max(within, key=lambda span: span.end - span.start, default=None)
+
 
 def build_report(
     records: Sequence[Record], month: str | None, by: str, now: datetime, zone: Zone | None = None
@@ -166,8 +179,13 @@ def failed_starts(totals: Totals) -> int:
 
 
 def failed_returns(totals: Totals) -> int:
-    """Return the number of hand-backs with another outcome than "on time"."""
-    return totals.late_handbacks + totals.marked(Return)
+    """Return the number of hand-backs with another outcome than "on time". A silent one has none."""
+    return totals.late_handbacks + totals.marked(Return) - totals.silent_handbacks
+
+
+def doubtful_returns(totals: Totals) -> int:
+    """Return the number of hand-backs that were not confirmed, and after which jobs may have run."""
+    return totals.unconfirmed_handbacks - totals.silent_handbacks
 
 
 def _row(record: Record, month: Month | None, start: datetime, now: datetime) -> Row:
@@ -181,13 +199,15 @@ def _row(record: Record, month: Month | None, start: datetime, now: datetime) ->
         total, exact = in_month(total, periods[0], month)
     if month is not None and history.since >= month.end and not any(total):
         return Row(record.namespace, record.name, objects, objects, None, Totals())
+    if isinstance(history, History):
+        total = total._replace(lacking=int(history.lacks_windows(start)))
     replicas = total.ready_seconds
     if record.kind.children is Children.TARGET:
         months = record.replicas.seconds(now) if record.replicas else {}
         replicas = sum(months.values()) if month is None else months.get(month.name, 0)
         exact = month is None or month == month.in_utc
     starts = total.activations - total.pending_starts if total.ready_seconds else 0
-    returns = total.handbacks if total.ready_seconds or replicas else 0
+    returns = total.handbacks - total.silent_handbacks if total.ready_seconds or replicas else 0
     since = min(max(history.since, start), now)
     return Row(
         record.namespace,

@@ -4,9 +4,12 @@ from __future__ import annotations
 
 from typing import Any
 
+from msgspec.structs import replace
+
 from fivespot.api.names import CapacityReason
 from fivespot.contract.history import Period, read_history
 from fivespot.contract.history_update import Facts, advance
+from fivespot.contract.history_windows import announced_change, lacks_announcement
 from fivespot.contract.late import NODE_LOST, NOT_READY_IN_TIME
 from fivespot.contract.replica_time import advance_replica_time, read_replica_time
 
@@ -16,16 +19,18 @@ from .timeliness import Timeliness
 
 
 def with_history(snapshot: Snapshot, plan: Plan, times: Timeliness, status: dict[str, Any]) -> dict[str, Any]:
-    """Return a status with its history, which changes only together with something else."""
+    """Return a status with its history, which changes only together with something else or an announcement."""
     stored = dict(snapshot.stored.get("history") or {})
     # A period that an earlier release has opened does not count its replicas yet.
     lacks_replicas = "current" in stored and "replicas" not in stored
-    if status == snapshot.stored and not lacks_replicas:
+    next_change = announced_change(snapshot.resolution)
+    if status == snapshot.stored and not lacks_replicas and not lacks_announcement(stored, next_change, snapshot.now):
         return status
     replicas = read_replica_time(stored)
     stored.pop("replicas", None)
     before = read_history(stored)
-    history = advance(stored, _facts(snapshot, plan, times, before.current if before else None))
+    facts = _facts(snapshot, plan, times, before.current if before else None)
+    history = advance(stored, replace(facts, next_change=next_change, in_parts=True))
     ready = _ready_replicas(snapshot, plan) if "current" in history else 0
     history["replicas"] = advance_replica_time(replicas, ready, snapshot.now)
     return {**status, "history": history}
@@ -52,6 +57,7 @@ def _facts(snapshot: Snapshot, plan: Plan, times: Timeliness, period: Period | N
         missed=times.missed is not None,
         leaving=leaving and plan.obstacle is None,
         unwatched=times.unwatched,
+        offered=plan.up and (times.lent or not snapshot.stopped),
     )
 
 

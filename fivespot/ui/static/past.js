@@ -3,11 +3,12 @@
 import { hasVerdict, isActive, LABELS } from "./model.js";
 
 const span = (start, end, state, label = LABELS[state], look = state) => ({ start, end, state, label, look });
-/** By state, the label and look for each letter of a period's marks. When a stay was interrupted is not recorded. */
+/** By state, the label and look of each letter of a period's marks; the first that it has counts. */
 const MARKS = {
   starting: { m: ["Never came up", "late"] },
-  up: { i: ["Lent, but interrupted"] },
-  draining: { u: ["Not seen back"], n: ["Hand-back not confirmed", "late"] },
+  // When a stay was interrupted is not recorded.
+  up: { b: ["Lent, but ready only briefly", "late"], i: ["Lent, but interrupted"] },
+  draining: { u: ["Not seen back"], q: ["Silent hand-back"], n: ["Hand-back not confirmed", "late"] },
 };
 const derived = new WeakMap();
 
@@ -43,11 +44,19 @@ function untilNow(earlier, start, state) {
   return [...earlier.map((each) => ({ ...each, end: Math.min(each.end, start) })), span(start, Infinity, state)];
 }
 
+/** Mark the part of an outage in which the machine stayed down. */
+function withOutage(spans, outage) {
+  return spans.flatMap((each) => {
+    const shared = { ...outage, start: Math.max(each.start, outage.start), end: Math.min(each.end, outage.end) };
+    return each.state === "down" && shared.end > shared.start ? [...around(each, shared), shared] : [each];
+  });
+}
+
 function machinePast({ past, state, entered }, now) {
   const found = [];
   let down = past?.since;
   past?.periods.forEach(([wanted, ready, unwanted, gone, lateStart, lateHandback, marks = ""], index) => {
-    const marked = (state) => [...marks].map((letter) => MARKS[state][letter]).find(Boolean);
+    const marked = (state) => Object.entries(MARKS[state]).find(([letter]) => marks.includes(letter))?.[1];
     const closed = unwanted ?? Infinity;
     const up = Math.min(ready ?? Infinity, closed);
     const end = gone ?? past.periods[index + 1]?.[0] ?? Infinity;
@@ -60,7 +69,11 @@ function machinePast({ past, state, entered }, now) {
     down = end;
   });
   if (past) found.push(span(down, Infinity, "down"));
-  const lasting = found.filter(({ start, end }) => end > start);
+  const outages = (past?.unmanaged ?? []).map(([start, end]) => span(start, end, "unknown", "No manager"));
+  const lasting = outages
+    .reduce(withOutage, found)
+    .filter(({ start, end }) => end > start)
+    .sort((a, b) => a.start - b.start);
   // A history has no errors, no times of lost nodes and no end of grace; the rest of the status dates the present one.
   return lasting.at(-1)?.state === state ? lasting : untilNow(lasting, entered ?? now, state);
 }

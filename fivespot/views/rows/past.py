@@ -10,6 +10,7 @@ import msgspec
 from fivespot.contract.history import History, Period, read_history
 from fivespot.contract.history_detail import read_detail
 from fivespot.contract.history_outcomes import Lent
+from fivespot.contract.history_windows import read_windows
 
 NO_PAST: Final = msgspec.Raw(b"null")
 
@@ -18,7 +19,7 @@ def past(stored: object) -> msgspec.Raw:
     """Return ``{since, periods}`` as JSON, which takes a fraction of the memory of its values.
 
     Each period is ``[wanted, ready, unwanted, gone, late start, late hand-back]``, as ``past.js`` reads it. The
-    letters of its marks follow if it has any.
+    letters of its marks follow if it has any. ``unmanaged`` has the beginning and end of past times without a manager.
     """
     history = read_history(stored)
     if history is None:
@@ -29,7 +30,11 @@ def past(stored: object) -> msgspec.Raw:
     since = periods[0].wanted if 0 < len(periods) < activations else history.since
     judged = {lent.key: lent for lent in _judged_periods(history)}
     rows = [_row(period, judged.get((period.wanted, period.ready))) for period in periods]
-    return msgspec.Raw(msgspec.json.encode({"since": _seconds(since), "periods": rows}))
+    found: dict[str, object] = {"since": _seconds(since), "periods": rows}
+    windows = read_windows(history.windows)
+    if outages := [span for span in (windows.kept() if windows else ()) if span.unmanaged and span.end > since]:
+        found["unmanaged"] = [[_seconds(span.start), _seconds(span.end)] for span in outages]
+    return msgspec.Raw(msgspec.json.encode(found))
 
 
 def _judged_periods(history: History) -> list[Lent]:

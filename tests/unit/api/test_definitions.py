@@ -113,7 +113,7 @@ def test_the_machine_status_holds_the_memory_of_a_reconcile() -> None:
         *("launchCheckHash", "kataHash", "kubeconfig", "lastNode"),
         *("bootstrapRef", "infrastructureRef", "observedGeneration", "lastScheduledTime", "nextCleanup"),
         *("shutdownRequestedTime", "spotSchedule", "replacements", "shortestGraceSeconds"),
-        *("startRequestedTime", "handbackClose", "handbackStart", "handbackDeadline", "history"),
+        *("startRequestedTime", "handbackClose", "handbackStart", "handbackDeadline", "history", "missedWindows"),
     }
     assert "required" not in status
     assert members["conditions"]["x-kubernetes-list-map-keys"] == ["type"]

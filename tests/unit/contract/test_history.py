@@ -10,8 +10,8 @@ from functools import reduce
 
 import pytest
 
-from fivespot.contract.history import MONTHS, PERIODS, Period, read_history
-from fivespot.contract.history_detail import read_detail
+from fivespot.contract.history import PERIODS, Period, read_history
+from fivespot.contract.history_detail import MONTHS, read_detail
 from fivespot.contract.history_outcomes import Return, Start, Stay, Totals
 from fivespot.contract.history_update import Facts, added, advance
 
@@ -62,6 +62,7 @@ def test_a_night_is_one_period_whose_hours_are_divided_between_the_months() -> N
             "periods": f"{START.timestamp():.0f} 240 32700 32940\n",
             "monthMarks": "2027-01 s0\n2027-02 t0\n",
         },
+        "windows": {"since": "2027-01-31T21:00:00Z"},
     }
     assert read_history(stored).past() == [Period(at(0), at(4), at(540), at(549))]
 
@@ -109,13 +110,39 @@ def test_a_removal_that_outlasts_the_next_period_counts_again_only_if_late(steps
 
 def test_a_machine_that_had_to_wait_for_a_removal_has_a_hand_back_of_its_own() -> None:
     waiting = facts(600, "leaving", wanted=True, late="NotReadyInTime")
-    stored = lived(*NIGHT, waiting, facts(605, "starting", renewed=True), facts(610, "leaving"), facts(615, "down"))
+    stored = lived(*NIGHT, waiting, facts(605, "up", renewed=True), facts(610, "leaving"), facts(615, "down"))
     assert totals(stored)["2027-02"].handbacks == 2
 
 
 def test_a_window_in_which_nothing_was_created_has_no_hand_back() -> None:
     stored = lived(facts(0, "down", wanted=True, late="NotReadyInTime"), facts(60, "down"))
-    assert totals(stored) == {"2027-01": Totals(activations=1, late_starts=1)}
+    assert totals(stored) == {"2027-01": Totals(activations=1, missed_starts=1)}
+
+
+@pytest.mark.contract("B14.8", "B18.3")
+@pytest.mark.parametrize(
+    ("end", "late_missed_handbacks"),
+    [
+        pytest.param({}, (0, 1, 0), id="nothing ran"),
+        pytest.param({"unconfirmed_since": at(549)}, (0, 1, 1), id="jobs may have run"),
+        pytest.param({"unconfirmed_since": at(-900)}, (0, 1, 0), id="in doubt since an earlier night"),
+        pytest.param({"vacated": at(548)}, (0, 1, 1), id="a receipt"),
+        pytest.param({"deadline": at(545)}, (0, 1, 1), id="removed late"),
+        pytest.param({"in_parts": True}, (1, 0, 1), id="a capacity"),
+    ],
+)
+def test_a_start_that_never_succeeds_is_missed_and_mostly_no_hand_back(end, late_missed_handbacks) -> None:
+    late = facts(30, "starting", late="NotReadyInTime")
+    counted = reduce(
+        Totals.plus, totals(lived(NIGHT[0], late, facts(540, "leaving"), facts(549, "down", **end))).values()
+    )
+    assert (counted.late_starts, counted.missed_starts, counted.handbacks) == late_missed_handbacks
+
+
+@pytest.mark.contract("B12.6")
+def test_a_failed_join_whose_node_returns_becomes_a_late_hand_back() -> None:
+    stored = lived(NIGHT[0], facts(9, "leaving"), facts(10, "down"), facts(20, "down", returned=True))
+    assert totals(stored)["2027-01"][3:5] == (1, 1)
 
 
 @pytest.mark.contract("B14.8")
@@ -197,7 +224,7 @@ def test_the_fullest_history_is_within_its_size_and_says_since_when_it_counts() 
             facts(step + 600_000, "leaving", ready=True, late="HandbackOverdue"),
             stored=stored,
         )
-        assert len(json.dumps(stored | {"detail": None})) <= 2200
+        assert len(json.dumps(stored | {"detail": None, "windows": None})) <= 2250
         assert len(json.dumps(stored)) <= 6000
         stored = lived(facts(step + 700_000, "down"), stored=stored)
     kept = list(totals(stored))
@@ -208,8 +235,11 @@ def test_the_fullest_history_is_within_its_size_and_says_since_when_it_counts() 
 @pytest.mark.parametrize("seed", range(5))
 def test_totals_and_what_was_added_equal_an_independent_count(seed) -> None:
     rng, stored, minute, summed, expected = random.Random(seed), None, 0, Totals(), Counter()
+    lendings = 0
     for _ in range(40):
-        for state in ("starting", *["up", "starting"] * rng.randrange(3), "leaving", "down"):
+        joins = rng.randrange(3)
+        lendings += bool(joins)
+        for state in ("starting", *["up", "starting"] * joins, "leaving", "down"):
             before, stored = stored, lived(facts(minute, state), stored=stored)
             summed = summed.plus(added(before, stored))
             length = rng.randrange(1, 3000)
@@ -218,7 +248,7 @@ def test_totals_and_what_was_added_equal_an_independent_count(seed) -> None:
             minute += length
     found = totals(stored)
     assert +Counter({int(month[5:]): each.ready_seconds // 60 for month, each in found.items()}) == expected
-    assert summed == Totals(expected.total() * 60, 40, 0, 40, 0)
+    assert summed == Totals(expected.total() * 60, 40, 0, lendings, 0)
     assert len(read_history(stored).past()) == PERIODS
 
 
@@ -315,7 +345,7 @@ LOST = facts(25, "starting", late="NodeLost")
     [
         pytest.param(NIGHT, (Start.ON_TIME, Stay.WHOLE, Return.ON_TIME), id="ordinary"),
         pytest.param([WAITING], (Start.MISSED, Stay.NONE, Return.NONE), id="never had its turn"),
-        pytest.param([NIGHT[0], facts(9, "leaving")], (Start.MISSED, Stay.NONE, Return.ON_TIME), id="too short"),
+        pytest.param([NIGHT[0], facts(9, "leaving")], (Start.MISSED, Stay.NONE, Return.NONE), id="too short"),
         pytest.param([WAITING, facts(90, "up")], (Start.ON_TIME, Stay.WHOLE, Return.ON_TIME), id="had its turn"),
         pytest.param([facts(0, "leaving")], (Start.NONE, Stay.NONE, Return.ON_TIME), id="never wanted"),
         pytest.param(
@@ -324,7 +354,7 @@ LOST = facts(25, "starting", late="NodeLost")
             id="lost twice",
         ),
         pytest.param(
-            [*NIGHT, facts(600, "leaving", wanted=True, late="NotReadyInTime")],
+            [*NIGHT, facts(600, "leaving", wanted=True, late="NotReadyInTime"), facts(610, "up", renewed=True)],
             (Start.ON_TIME, Stay.WHOLE, Return.UNSEEN),
             id="still leaving in the next window",
         ),

@@ -66,3 +66,11 @@ def test_marks_stay_counted_when_their_periods_no_longer_fit():
     detail.complete(totals)
     assert totals["2027-03"].missed_starts == 200
     assert {each.start for each in detail.kept()} == {Start.MISSED}
+
+
+@pytest.mark.contract("B14.10")
+def test_a_period_with_every_mark_has_no_more_letters_than_release_0_6_reads():
+    lent = Lent(at(99), at(99), at(100), at(111), Start.BRIEF, Stay.INTERRUPTED, Return.NOT_CONFIRMED, silent=True)
+    detail = recorded(lent)
+    assert detail.kept() == [lent]
+    assert len(detail.period_marks.split()[-1]) <= 3

@@ -5,7 +5,7 @@ from itertools import product
 
 import pytest
 
-from fivespot.contract.history import MONTHS
+from fivespot.contract.history_detail import MONTHS
 from fivespot.lending.ledger import Account, Ledger, read_ledger
 
 pytestmark = pytest.mark.contract("D11")
@@ -57,3 +57,14 @@ def test_outcomes_and_advice_add_up_with_the_shorter_lines_of_an_earlier_release
     present = Account(since, "2026-03 60 5 0 3 0 30 9000 0 0 0 30 40 0 2 1 0\n")
     totals = stored(Ledger(earlier, {"a": present}).settled(gone="a", staying=())).total.totals()["2026-03"]
     assert (totals.enough_for_teardown, totals.missed_starts, totals.interrupted_stays) == (70, 2, 1)
+
+
+@pytest.mark.contract("B14.10")
+@pytest.mark.parametrize(("other", "lacking"), [(f"2026-03{' 1' * 18}\n", True), (f"2026-02{' 1' * 18}\n", False)])
+def test_a_month_lacks_the_hours_offered_if_a_line_of_release_0_6_is_among_its_parts(other, lacking):
+    since = datetime(2026, 2, 1, tzinfo=UTC)
+    present = Account(since, f"2026-03{' 1' * 19} 7200 0 0\n")
+    totals = stored(Ledger(Account(since, other), {"a": present}).settled(gone="a", staying=())).total.totals()[
+        "2026-03"
+    ]
+    assert (totals.offered_seconds, bool(totals.lacking)) == (7200, lacking)

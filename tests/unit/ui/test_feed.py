@@ -39,6 +39,12 @@ def test_the_past_is_known_as_far_as_periods_are_kept(activations: int, since: i
     assert past == {"since": since, "periods": [[3600, None, 3660, 3690, 0, 1], [7200, None, None, None, 0, 0]]}
 
 
+def test_the_past_has_the_times_without_a_manager() -> None:
+    windows = {"since": "1970-01-01T00:00:00Z", "spans": "60 600\n3600 7200 u\n"}
+    history = {"since": "1970-01-01T00:00:00Z", "updated": "1970-01-01T03:00:00Z", "windows": windows}
+    assert json.loads(bytes(lending_row(stored(status={"history": history})).past))["unmanaged"] == [[3600, 10800]]
+
+
 def test_the_past_has_the_marks_of_its_periods() -> None:
     history = {
         "since": "1970-01-01T00:00:00Z",

@@ -4,22 +4,25 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Mapping
+from datetime import datetime
 from typing import TYPE_CHECKING, Any, Final
 
 from fivespot.api import Reason
 from fivespot.contract.history import read_history
 from fivespot.contract.history_update import Facts, added, advance
+from fivespot.contract.history_windows import announced_change, lacks_announcement, read_windows
 from fivespot.contract.late import late_reason
 from fivespot.lending.controls import Want
 from fivespot.lending.deadline import SLACK
 from fivespot.lending.host import left_in_doubt
-from fivespot.lending.servers import read_server
 from fivespot.lending.silence import runs_no_jobs_after
+from fivespot.lending.status import value_at
 from fivespot.runtime import Metrics
 
 from ..decide.late import Timeliness
 from ..decide.plan import DeleteMachine, Plan
 from ..observe.snapshot import Snapshot
+from .missed_start import ends_brief_stay
 
 if TYPE_CHECKING:
     from ..observe.record import Record
@@ -30,12 +33,13 @@ _WITHOUT_DEADLINE: Final = (Want.RECLAIMED, Want.TAKEN_BACK, Want.DISABLED)
 
 
 def with_history(snapshot: Snapshot, plan: Plan, times: Timeliness, status: dict[str, Any]) -> dict[str, Any]:
-    """Add the history to a status. It changes only together with something else, so it never causes a write."""
+    """Add the history to a status. Only a new announcement of the schedule changes it without anything else."""
     stored = snapshot.stored
     machine = plan.machine
     if "history" in stored.raw:
         status["history"] = stored.raw["history"]
-    if status == stored.raw:
+    next_change = _next_change(snapshot)
+    if status == stored.raw and not lacks_announcement(stored.history, next_change, snapshot.now):
         return status
     exists = "machineRef" in status or "infrastructureRef" in status or "bootstrapRef" in status
     exists = exists or snapshot.disowned is not None
@@ -69,7 +73,9 @@ def with_history(snapshot: Snapshot, plan: Plan, times: Timeliness, status: dict
         vacated=host.vacated or stored.host.vacated,
         unconfirmed_since=None if last_doubt is None else last_doubt.since,
         silent=last_doubt is not None and last_doubt.silent,
-        server_in_doubt=bool(host.unconfirmed) and _server_in_doubt(snapshot),
+        offered=_is_offered(plan),
+        next_change=next_change,
+        brief=ends_brief_stay(snapshot, plan),
     )
     status["history"] = advance(stored.history, facts)
     return status
@@ -84,9 +90,19 @@ def _deadline_kept_without_receipt(snapshot: Snapshot) -> bool:
     return not has_receipt and runs_no_jobs_after(stored.host.evidence, stored.handback_deadline)
 
 
-def _server_in_doubt(snapshot: Snapshot) -> bool:
-    named = snapshot.spec.server
-    return named is not None and any(named.same_as(read_server(each.server)) for each in snapshot.host.unconfirmed)
+def _is_offered(plan: Plan) -> bool:
+    """B14.12: whether its window is open, up to the close, and nobody keeps the server from the cluster."""
+    if plan.machine is None and (plan.paused or plan.stopped):
+        return False
+    # While a schedule gives no verdict, the hand-back for its last close goes on for good.
+    return plan.want is Want.ACTIVE or (plan.want is Want.HANDING_BACK and plan.verdict.fresh)
+
+
+def _next_change(snapshot: Snapshot) -> datetime | None:
+    if not snapshot.schedule_briefly_unreadable:
+        return announced_change(snapshot.world.resolution)
+    windows = read_windows(value_at(snapshot.stored.history, "windows"))
+    return None if windows is None else windows.next_change
 
 
 def _unwanted_during_outage(snapshot: Snapshot, plan: Plan) -> bool:
@@ -127,9 +143,16 @@ class HistoryCounters:
             metrics.counter("fivespot_machine_handbacks_total", "Hand-backs that have ended or are late.", labels),
             metrics.counter("fivespot_machine_late_handbacks_total", "Hand-backs that were late.", labels),
         )
-        self._unconfirmed = metrics.counter(
-            "fivespot_machine_unconfirmed_handbacks_total", "Hand-backs that were not late, and not confirmed.", labels
-        )
+        self._doubts = {
+            "unconfirmed_handbacks": metrics.counter(
+                "fivespot_machine_unconfirmed_handbacks_total",
+                "Hand-backs that were not late, and not confirmed.",
+                labels,
+            ),
+            "silent_handbacks": metrics.counter(
+                "fivespot_machine_silent_handbacks_total", "Unconfirmed hand-backs of silent servers.", labels
+            ),
+        }
         self._exported: set[str] = set()
 
     def stored(self, record: Record, snapshot: Snapshot, status: Mapping[str, Any]) -> None:
@@ -138,7 +161,7 @@ class HistoryCounters:
         if namespace not in self._exported:
             # Exported as 0 beforehand, or increase() would miss the first count after a restart.
             self._exported.add(namespace)
-            for family in (*self._families, self._unconfirmed):
+            for family in (*self._families, *self._doubts.values()):
                 family.child(namespace)
         before = record.counted
         record.counted = None
@@ -153,9 +176,8 @@ class HistoryCounters:
                 if amount:
                     family.child(namespace).inc(amount)
             if record.silent or "unconfirmedHandbacks" in status:
-                self._unconfirmed.child(namespace).inc(
-                    (_unconfirmed_by_month(after) - _unconfirmed_by_month(before)).total()
-                )
+                for total, family in self._doubts.items():
+                    family.child(namespace).inc((_by_month(after, total) - _by_month(before, total)).total())
 
     def in_doubt(self, record: Record, snapshot: Snapshot) -> None:
         """Note a write that failed and may have taken effect: the next status that is read or written tells."""
@@ -165,11 +187,11 @@ class HistoryCounters:
     def forget(self, namespace: str) -> None:
         """Remove the series of a namespace without machines."""
         self._exported.discard(namespace)
-        for family in (*self._families, self._unconfirmed):
+        for family in (*self._families, *self._doubts.values()):
             family.remove_matching(namespace)
 
 
-def _unconfirmed_by_month(stored: object) -> Counter[str]:
+def _by_month(stored: object, total: str) -> Counter[str]:
     history = read_history(stored)
     months = {} if history is None else history.totals(history.updated)
-    return Counter({month: totals.unconfirmed_handbacks for month, totals in months.items()})
+    return Counter({month: getattr(totals, total) for month, totals in months.items()})

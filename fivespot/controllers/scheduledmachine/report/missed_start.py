@@ -1,17 +1,23 @@
-"""Keeps the cause of a start that never succeeded, in condition StartMissed (contract B12.8). Pure.
+"""Counts the windows in a row that gave the cluster next to nothing, and keeps the cause (contract B12.8). Pure.
 
-The cause is known only while the Machine exists, which is at night. So it is copied from the last status of the window.
-The reason counts the windows in a row, because the history does not tell a failed window from a held or reclaimed one.
+A window is missed if the machine never joined, or was ready for under a tenth of it. The cause is known only while the
+Machine exists, which is at night. So condition StartMissed copies it from the last status of the window.
+
+The condition goes when the machine joins. The count stays until it has been ready for a tenth of a window, because a
+desk that falls asleep every night also joins every night. The history cannot give that count: it does not tell a failed
+window from a held or reclaimed one.
 """
 
 from __future__ import annotations
 
 from collections.abc import Mapping
-from datetime import timedelta
-from typing import Final
+from datetime import datetime, timedelta
+from typing import Final, NamedTuple
 
 from fivespot.api import ConditionType, Reason
-from fivespot.contract.history import read_history
+from fivespot.contract.handback import announced_close
+from fivespot.contract.history import Period, read_history
+from fivespot.contract.history_windows import read_windows
 from fivespot.lending.controls import Want
 from fivespot.lending.problems import Code, Problem, problems_of
 from fivespot.lending.status import Status
@@ -23,47 +29,133 @@ from ..observe.snapshot import Snapshot
 
 _FAIR_CHANCE: Final = timedelta(minutes=10)
 """A start that is neither late nor stalled is missed only if it had this much time."""
-_NEXT_REASON: Final[dict[str, Reason]] = {
-    Reason.MISSED_ONCE: Reason.MISSED_TWICE,
-    Reason.MISSED_TWICE: Reason.MISSED_REPEATEDLY,
-    Reason.MISSED_REPEATEDLY: Reason.MISSED_REPEATEDLY,
-}
-_EARLIER_WINDOWS: Final[dict[str, str]] = {
-    Reason.MISSED_TWICE: ", nor in the one before",
-    Reason.MISSED_REPEATEDLY: ", nor in the two before",
-}
+_ENOUGH_SHARE: Final = 0.1
+_ENOUGH_WITHOUT_CLOSE: Final = timedelta(hours=1)
+_REASONS: Final = (Reason.MISSED_ONCE, Reason.MISSED_TWICE, Reason.MISSED_REPEATEDLY)
+_EARLIER_WINDOWS: Final = ("", ", and missed the one before", ", and missed the two before")
 
 
-def start_missed(snapshot: Snapshot, plan: Plan) -> Condition | None:
-    """Return the condition; None unless a start was missed since the last join and the last edit of the spec."""
-    stored = snapshot.stored
-    joined = snapshot.machine is not None and snapshot.machine.ready
-    if joined or stored.raw.get("observedGeneration") != snapshot.head.generation:
-        return None
-    standing = stored.condition(ConditionType.START_MISSED)
-    window_ends = plan.want.down and plan.want.by_schedule and stored.scheduled_reason == Want.ACTIVE
-    return _judge_window(snapshot, standing) if window_ends else standing
+class MissedWindows(NamedTuple):
+    """``status.missedWindows`` and condition StartMissed."""
+
+    in_a_row: int = 0
+    condition: Condition | None = None
 
 
-def _judge_window(snapshot: Snapshot, standing: Condition | None) -> Condition | None:
-    history = read_history(snapshot.stored.raw.get("history"))
-    period = None if history is None else history.current
-    if period is None or period.ready is not None:
+class _Window(NamedTuple):
+    """The period that status has, and since when it has been offered without a break."""
+
+    period: Period
+    offered_since: datetime | None
+
+
+def missed_windows(snapshot: Snapshot, plan: Plan) -> MissedWindows:
+    """Return what is true once the plan is carried out. An edit of the spec begins the count again."""
+    if snapshot.stored.raw.get("observedGeneration") != snapshot.head.generation:
+        return MissedWindows()
+    standing = _standing(snapshot)
+    if _window_ends(snapshot, plan):
+        return _judge_window(snapshot, plan, standing)
+    if not _is_up(snapshot, plan):
         return standing
+    recovered = recovered_at(snapshot, plan) is None
+    return MissedWindows(0 if recovered else standing.in_a_row)
+
+
+def recovered_at(snapshot: Snapshot, plan: Plan) -> datetime | None:
+    """Return when a machine that has missed windows will have been ready for long enough, if that is still to come."""
+    if not _is_up(snapshot, plan) or not _standing(snapshot).in_a_row:
+        return None
+    window, now = _stored_window(snapshot), snapshot.now
+    start = (window and window.offered_since) or now
+    close = announced_close(snapshot.world.resolution, now)
+    enough = _ENOUGH_WITHOUT_CLOSE if close is None else (close - start) * _ENOUGH_SHARE
+    missing = enough - (window.period.time_ready(now) if window else timedelta())
+    return now + missing if missing > timedelta() else None
+
+
+def ends_brief_stay(snapshot: Snapshot, plan: Plan) -> bool:
+    """Whether the schedule ends a window now, in which a machine that had a fault was ready for under a tenth."""
+    window = _stored_window(snapshot) if _window_ends(snapshot, plan) else None
+    if window is None or window.offered_since is None:
+        return False
+    period = window.period
+    # Without either fault, the window was merely too short for a start.
+    if period.ready is None or not (period.interrupted or period.late_start):
+        return False
+    # A manager that was away finds the window ended long after its close.
+    end = min(snapshot.now, snapshot.stored.handback_close or snapshot.now)
+    return period.time_ready(snapshot.now) < (end - window.offered_since) * _ENOUGH_SHARE
+
+
+def _is_up(snapshot: Snapshot, plan: Plan) -> bool:
+    return snapshot.machine is not None and snapshot.machine.ready and not plan.want.down
+
+
+def _window_ends(snapshot: Snapshot, plan: Plan) -> bool:
+    return plan.want.down and plan.want.by_schedule and snapshot.stored.scheduled_reason == Want.ACTIVE
+
+
+def _standing(snapshot: Snapshot) -> MissedWindows:
+    condition = snapshot.stored.condition(ConditionType.START_MISSED)
+    in_a_row = snapshot.stored.raw.get("missedWindows")
+    if not isinstance(in_a_row, int) or not 0 < in_a_row < 1_000_000:
+        # Release 0.6.0 has the count in the reason alone.
+        counts: dict[str, int] = {reason: number for number, reason in enumerate(_REASONS, start=1)}
+        in_a_row = 0 if condition is None else counts.get(condition.reason, 0)
+    return MissedWindows(in_a_row, condition)
+
+
+def _stored_window(snapshot: Snapshot) -> _Window | None:
+    history = read_history(snapshot.stored.raw.get("history"))
+    if history is None or history.current is None:
+        return None
+    windows = read_windows(history.windows)
+    return _Window(history.current, None if windows is None else windows.offered_since)
+
+
+def _judge_window(snapshot: Snapshot, plan: Plan, standing: MissedWindows) -> MissedWindows:
+    window = _stored_window(snapshot)
+    if window is None:
+        return standing
+    period = window.period
+    joined = period.ready is not None or (snapshot.machine is not None and snapshot.machine.ready)
+    if joined and not ends_brief_stay(snapshot, plan):
+        return MissedWindows()
     status = Status(snapshot.stored.raw)
     problems = {problem.code: problem for problem in problems_of(status)}
-    if not _start_has_failed(snapshot, status, problems):
+    if joined:
+        minutes = period.time_ready(snapshot.now) // timedelta(minutes=1)
+        what = f"it was ready for {f'only {minutes} min' if minutes else 'less than a minute'}"
+        cause = _why_brief(period, status, problems)
+    elif _start_has_failed(snapshot, status, problems):
+        what = "it did not join"
+        problem = problems.get(Code.FAILED) or problems.get(Code.HELD)
+        cause = problem.message if problem else status.message
+    else:
         return standing
-    cause = problems.get(Code.FAILED) or problems.get(Code.HELD)
-    reason = _NEXT_REASON.get(standing.reason if standing else "", Reason.MISSED_ONCE)
+    missed = f"{what} in the window from {rfc3339(period.wanted)}"
     if (obstacle := problems.get(Code.NOT_LAUNCHABLE)) is not None:
         # That fault is reported by itself, and says nothing about the server.
-        if standing is not None and standing.reason != Reason.NOT_LAUNCHABLE:
-            return standing
-        cause, reason = obstacle, Reason.NOT_LAUNCHABLE
-    missed = f"it did not join in the window from {rfc3339(period.wanted)}{_EARLIER_WINDOWS.get(reason, '')}"
-    message = f"{missed}. The cause: {cause.message if cause else status.message}"
-    return Condition(ConditionType.START_MISSED, "True", reason, message)
+        unlaunchable = _condition(Reason.NOT_LAUNCHABLE, missed, obstacle.message)
+        return standing if standing.in_a_row else MissedWindows(0, unlaunchable)
+    earlier = min(standing.in_a_row, len(_REASONS) - 1)
+    return MissedWindows(
+        standing.in_a_row + 1, _condition(_REASONS[earlier], missed + _EARLIER_WINDOWS[earlier], cause)
+    )
+
+
+def _condition(reason: Reason, missed: str, cause: str) -> Condition:
+    return Condition(ConditionType.START_MISSED, "True", reason, f"{missed}. The cause: {cause}")
+
+
+def _why_brief(period: Period, status: Status, problems: Mapping[Code, Problem]) -> str:
+    if status.ready:
+        return "its node was not ready for most of the time" if period.interrupted else "it joined late"
+    if status.host is not None and (since := status.host.silent_since) is not None:
+        return f"the server has been silent since {rfc3339(since)}, as one that sleeps, is off or is cut off"
+    failure = problems.get(Code.FAILED)
+    return failure.message if failure else status.message
 
 
 def _start_has_failed(snapshot: Snapshot, status: Status, problems: Mapping[Code, Problem]) -> bool:

@@ -42,6 +42,7 @@ from .differences import machine_progress_only, schedule_edited, schedule_text_o
 from .events import status_events, switch_events
 from .host import parting_events
 from .metrics import MachineMetrics
+from .missed_start import recovered_at
 from .status import build_status
 
 _RECORDED: Final = ("machineRef", "shutdownRequestedTime", "replacements")
@@ -155,10 +156,9 @@ class Reporter:
         # event.
         self._record(snapshot, [event for event in plan.events if event.once])
         times = timeliness(snapshot, plan)
-        waits, new = (
-            [self._seconds_to(snapshot, plan), None if times.due is None else _seconds_until(times.due, snapshot)],
-            None,
-        )
+        waits = [self._seconds_to(snapshot, plan)]
+        waits += [_seconds_until(due, snapshot) for due in (times.due, recovered_at(snapshot, plan)) if due is not None]
+        new = None
         if plan.quiet:
             _log.debug("waiting", why=plan.why_waiting)
         elif plan is not run.announced:

@@ -31,7 +31,7 @@ from ..observe.stored_status import LaunchCheck
 from .calendar_end import calendar_warning
 from .history import with_history
 from .host import host_fields, host_vacated
-from .missed_start import start_missed
+from .missed_start import missed_windows
 
 MESSAGE_LIMIT: Final = 1024
 
@@ -46,6 +46,7 @@ def build_status(snapshot: Snapshot, plan: Plan, times: Timeliness | None = None
     created = snapshot.machine is None and plan.machine is not None
     host = snapshot.host_with(plan.machine) if created else snapshot.host
     launch = launchability(snapshot, plan)
+    missed = missed_windows(snapshot, plan)
     status: dict[str, Any] = {
         "phase": plan.phase.value,
         "message": _message(plan, unreadable),
@@ -61,7 +62,10 @@ def build_status(snapshot: Snapshot, plan: Plan, times: Timeliness | None = None
         **_time_fields(plan, times),
         **({} if host is NO_EVIDENCE else host_fields(host)),
         "replacements": _replacements(plan),
-        "conditions": _conditions(snapshot, plan, unreadable, times.condition, launch.condition, host),
+        "missedWindows": missed.in_a_row or None,
+        "conditions": _conditions(
+            snapshot, plan, unreadable, host, times.condition, launch.condition, missed.condition
+        ),
     }
     present = {name: value for name, value in status.items() if value is not None}
     return with_history(snapshot, plan, times, present)
@@ -232,7 +236,13 @@ def _spot_schedule(snapshot: Snapshot, plan: Plan) -> dict[str, Any] | None:
 
 
 def _conditions(
-    snapshot: Snapshot, plan: Plan, unreadable: str, late: Condition | None, launchable: Condition | None, host: Host
+    snapshot: Snapshot,
+    plan: Plan,
+    unreadable: str,
+    host: Host,
+    late: Condition | None,
+    launchable: Condition | None,
+    missed: Condition | None,
 ) -> list[dict[str, Any]]:
     existing = snapshot.stored.raw.get("conditions")
     wanted = [_ready(snapshot, plan), _machine_ready(plan)]
@@ -250,7 +260,7 @@ def _conditions(
         ConditionType.UP_TO_DATE: _up_to_date(snapshot, plan.machine),
         ConditionType.PAUSED: _paused(snapshot, plan),
         ConditionType.LATE: late,
-        ConditionType.START_MISSED: start_missed(snapshot, plan),
+        ConditionType.START_MISSED: missed,
         ConditionType.HOST_VACATED: (
             None if host is NO_EVIDENCE else host_vacated(host, snapshot.now, wanted=not plan.want.down)
         ),

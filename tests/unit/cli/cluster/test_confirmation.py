@@ -236,6 +236,8 @@ def test_a_silent_server_is_neither_late_nor_back_while_its_provider_is_slow(rig
         assert all("silent since" in rig.run(f"{view} desk").stdout for view in ("why", "tree"))
     total = rig.json("report desk")["total"]
     assert (total["unconfirmedHandbacks"], total["silentHandbacks"], total["lateHandbacks"]) == (1, 1, 0)
+    assert total["backOnTime"] is None
+    assert f'fivespot_machine_silent_handbacks_total{{namespace="{rig.namespace}"}} 1' in lab.metrics()
 
 
 @pytest.mark.contract("B18.15")

@@ -30,7 +30,7 @@ def lend(stored, start, hours, *, late=0, up_after=5):
     if up_after is not None:
         steps.append((up_after, {"ready": True}))
     for minutes, facts in steps:
-        stored = advance(stored, Facts(now=start + minutes * MINUTE, wanted=True, exists=True, **facts))
+        stored = advance(stored, Facts(now=start + minutes * MINUTE, wanted=True, exists=True, offered=True, **facts))
     going = {"wanted": False, "ready": False, "deadline": due}
     stored = advance(stored, Facts(now=due - 10 * MINUTE, exists=True, **going))
     if late:
@@ -63,6 +63,8 @@ def test_a_month_in_any_zone_equals_an_independent_count(zone, seed) -> None:
         expected[month(hours * 60), "lateHandbacks"] += bool(late)
         expected[month(hours * 60), "minutesLate"] += late
         worst[month(hours * 60)] = max(worst[month(hours * 60)], late)
+        for minutes in range(0, hours * 60 - 10, 5):
+            expected[month(minutes), "hoursOffered"] += 5 / 60
         for minutes in range(up_after, hours * 60 - 10, 5):
             expected[month(minutes), "hoursReady"] += 5 / 60
         start += timedelta(hours=hours + rng.randrange(4, 30))
@@ -107,7 +109,8 @@ def test_the_nights_show_what_the_totals_count_long_after_ordinary_ones_are_forg
         date(2027, 5, 4): Night(Outcome.NEVER_UP),
         date(2027, 5, 6): Night(Outcome.LATE_START),
     }
-    assert (found.total.totals.late_seconds, found.total.totals.late_starts) == (180, 2)
+    totals = found.total.totals
+    assert (totals.late_seconds, totals.late_starts, totals.missed_starts) == (180, 1, 1)
     assert [shown[date(2027, 5, day)].outcome for day in (10, 28)] == [Outcome.NOT_KEPT, Outcome.LENT]
     assert (dates(found)[0], dates(found)[-1]) == (date(2027, 4, 30), date(2027, 5, 31))
 
@@ -146,3 +149,19 @@ def test_a_missed_start_belongs_to_the_night_and_month_of_the_zone(zone, night) 
         found = report(stored, f"2027-0{month}", zone)
         assert found.total.totals.missed_starts == (month == night.month)
         assert (nights(found, found.total).get(night) == Night(Outcome.NEVER_UP)) == (month == night.month)
+
+
+@pytest.mark.contract("B14.13")
+@pytest.mark.parametrize("back", [False, True])
+@pytest.mark.parametrize(("zone", "hours"), [("UTC", (30, 34)), ("America/New_York", (34, 30))])
+def test_time_without_a_manager_is_divided_between_the_months_of_the_zone(zone, hours, back) -> None:
+    down = {"wanted": False, "ready": False, "exists": False}
+    opening, now = datetime(2027, 4, 29, 18, tzinfo=UTC), datetime(2027, 5, 2, 10, tzinfo=UTC)
+    stored = advance(nightly(9), Facts(now=opening - 60 * MINUTE, next_change=opening, **down))
+    stored = advance(stored, Facts(now=now, **down)) if back else stored
+    april, may = (report(stored, month, zone, now) for month in ("2027-04", "2027-05"))
+    assert tuple(as_json(each)["total"]["hoursWithoutManager"] for each in (april, may)) == hours
+    assert [day.day for day, night in nights(april, april.total).items() if night.outcome is Outcome.NO_MANAGER] == [
+        29,
+        30,
+    ]

@@ -62,6 +62,9 @@ def test_a_month_is_added_up_with_the_margins_that_would_have_been_enough() -> N
         "unseenHandbacks": 0,
         "unconfirmedHandbacks": 0,
         "silentHandbacks": 0,
+        "briefStays": None,
+        "hoursOffered": None,
+        "hoursWithoutManager": None,
     }
     assert (days["withoutRecord"], days["since"], days["onTime"]) == (1, None, None)
 
@@ -89,10 +92,10 @@ def test_the_replicas_of_a_capacity_count_in_the_month_in_which_they_were_ready(
 def test_the_table_has_a_row_for_each_machine_and_the_total() -> None:
     lines = as_text(build_report(FLEET, "2027-01", "machine", NOW), all_namespaces=True).splitlines()
     assert [" ".join(line.split()) for line in lines[3:7]] == [
-        "a m9 10.0 1 0 100 % 0 0 100 % 1m 2m 2027-01-20",
-        "a m10 202.0 20 1 95 % 1 ? 95 % 5m 3m 2027-01-01",
-        "b new - - - - - - - - - no record",
-        "TOTAL 212.0 21 1 95 % 1 ? 95 % 5m 3m 2027-01-01",
+        "a m9 10.0 ? 1 0 100 % 0 0 100 % 1m 2m 2027-01-20",
+        "a m10 202.0 ? 20 1 95 % 1 ? 95 % 5m 3m 2027-01-01",
+        "b new - - - - - - - - - - no record",
+        "TOTAL 212.0 ? 21 1 95 % 1 ? 95 % 5m 3m 2027-01-01",
     ]
 
 
@@ -172,5 +175,26 @@ def test_only_what_was_seen_in_time_is_on_time() -> None:
     total = as_json(report)["total"]
     assert (total["upOnTime"], total["backOnTime"], total["onTime"]) == (0.7, 0.25, 0.75)
     row = as_text(report, all_namespaces=False).splitlines()[3]
-    assert " ".join(row.split()) == "host 2.5 11 1 2 70 % 3 2 ? 4 25 % 2m 1m 2027-01-01"
-    assert as_csv(report).splitlines()[1].split(",")[20:] == ["UTC", "2", "3", "4", "0", "0"]
+    assert " ".join(row.split()) == "host 2.5 ? 11 1 2 70 % 3 2 ? 4 25 % 2m 1m 2027-01-01"
+    assert as_csv(report).splitlines()[1].split(",")[20:] == ["UTC", "2", "3", "4", "0", "0", "", "", ""]
+
+
+@pytest.mark.contract("B18.15")
+def test_silent_hand_backs_are_counted_by_themselves_and_in_no_share() -> None:
+    detail = {"since": "2026-12-05T00:00:00Z", "monthMarks": "2027-01 n12 q10\n"}
+    report = build_report([record("host", "2027-01 9000 30 0 30 3 0 0\n", detail=detail)], "2027-01", "machine", NOW)
+    total = as_json(report)["total"]
+    assert (total["backOnTime"], total["onTime"]) == (0.75, 0.75)
+    assert (total["handbacks"], total["unconfirmedHandbacks"], total["silentHandbacks"]) == (30, 12, 10)
+    assert " 2 10 75 % " in " ".join(as_text(report, all_namespaces=False).split())
+
+
+@pytest.mark.contract("B14.10")
+@pytest.mark.parametrize(
+    ("month", "cell", "hours"), [("2026-12", "?", None), ("2027-01", "5.0+", None), ("2027-02", "2.0", 2)]
+)
+def test_the_hours_offered_are_known_from_the_first_whole_month_after_an_upgrade(month, cell, hours) -> None:
+    windows = {"since": "2027-01-20T00:00:00Z", "months": "2027-01 18000 0\n2027-02 7200 0\n"}
+    report = build_report([record("host", "2026-12 3600 1 0 1 0 0 0\n", windows=windows)], month, "machine", NOW)
+    assert as_json(report)["total"]["hoursOffered"] == hours
+    assert as_text(report, all_namespaces=False).splitlines()[3].split()[2] == cell

@@ -1,0 +1,160 @@
+"""The record in ``status.history.windows``: the time that was offered, and the time without a manager (B14). Pure.
+
+A schedule announces only its next change. If nobody reports that change, the windows that follow cannot be known.
+Take nights from 19:00 to 07:00, and a manager that stops on Friday at noon:
+
+==============  =====================================================================================================
+Thursday 19:00  The window opens. The record expects the next report at 07:00.
+Friday 07:00    Twelve hours were offered. The record expects the next report at 19:00.
+Friday 19:10    No report has come. Readers count the time since 19:00 as without a manager.
+Monday 22:00    A manager starts. It stores 75 hours without a manager, and counts the rest of this window as offered.
+==============  =====================================================================================================
+"""
+
+from __future__ import annotations
+
+from datetime import UTC, datetime, timedelta
+from typing import Annotated, Final, NamedTuple, TypeAlias
+
+import msgspec
+
+from fivespot.runtime.objects import parse_rfc3339
+
+from .history_detail import MONTHS, is_near_turn, seconds_by_month, with_month, words_of_month
+from .history_outcomes import Totals
+from .resolution import Resolution, Resolved
+
+REPORT_PATIENCE: Final = timedelta(minutes=10)
+"""A manager that runs reports sooner, although a change that was put off may take five minutes to be stored (A3.2)."""
+
+_SECOND: Final = timedelta(seconds=1)
+_YEARS: Final = range(1970, 9000)
+"""Other years leave no room for arithmetic."""
+_SPANS_BYTES: Final = 900
+_LARGEST: Final = 9_999_999
+_MONTH: Final = r"[0-9]{4}-(?:0[1-9]|1[0-2])(?: [0-9]{1,7}){2}\n"
+_SPAN: Final = r"[0-9]{1,11} [0-9]{1,11}(?: u)?\n"
+
+_Instant: TypeAlias = Annotated[datetime, msgspec.Meta(tz=True)]
+
+
+class Span(NamedTuple):
+    """A time that was offered, or else one without a manager."""
+
+    start: datetime
+    end: datetime
+    unmanaged: bool = False
+
+    def totals_between(self, start: datetime, end: datetime) -> Totals:
+        """Return what it adds to the totals between two instants."""
+        return self.as_totals(max((min(self.end, end) - max(self.start, start)) // _SECOND, 0))
+
+    def as_totals(self, seconds: int) -> Totals:
+        return Totals(unmanaged_seconds=seconds) if self.unmanaged else Totals(offered_seconds=seconds)
+
+
+class Windows(msgspec.Struct, gc=False, omit_defaults=True, rename="camel"):
+    """A stored record; ``fivespot.api.history`` describes its fields."""
+
+    since: _Instant
+    offered_since: _Instant | None = None
+    next_change: _Instant | None = None
+    months: Annotated[str, msgspec.Meta(pattern=rf"\A(?:{_MONTH}){{0,{MONTHS}}}\Z")] = ""
+    spans: Annotated[str, msgspec.Meta(pattern=rf"\A(?:{_SPAN})*\Z", max_length=_SPANS_BYTES)] = ""
+    spans_since: _Instant | None = None
+
+    def __post_init__(self) -> None:
+        for instant in (self.since, self.offered_since, self.next_change, self.spans_since):
+            if instant is not None and (instant.tzinfo is not UTC or instant.year not in _YEARS):
+                raise ValueError("a time is out of range")
+
+    def unreported_change(self, now: datetime) -> datetime | None:
+        """Return the change of the schedule whose report is overdue."""
+        overdue = self.next_change is not None and self.next_change + REPORT_PATIENCE < now
+        return self.next_change if overdue else None
+
+    def running(self, now: datetime) -> list[Span]:
+        """Return the spans that ``months`` does not include yet."""
+        unreported = self.unreported_change(now)
+        spans = [] if self.offered_since is None else [Span(self.offered_since, unreported or now)]
+        return spans if unreported is None else [*spans, Span(unreported, now, unmanaged=True)]
+
+    def kept(self) -> list[Span]:
+        """Return the past spans that it still has, oldest first."""
+        return [_read_span(line) for line in self.spans.splitlines()]
+
+    def totals(self, now: datetime) -> dict[str, Totals]:
+        """Return the time by month in UTC, as it stands at ``now``."""
+        found = {
+            month: Totals(offered_seconds=int(offered), unmanaged_seconds=int(unmanaged))
+            for month, offered, unmanaged in map(str.split, self.months.splitlines())
+        }
+        for span in self.running(now):
+            for month, seconds in seconds_by_month(span.start, span.end):
+                found[month] = found.get(month, Totals()).plus(span.as_totals(seconds))
+        return found
+
+    def expects(self, next_change: datetime | None, now: datetime) -> bool:
+        """Whether it has this announcement. One that has passed stays until the schedule makes another."""
+        if next_change is None or self.next_change is None or next_change > now:
+            return next_change == self.next_change
+        return self.next_change <= now
+
+    def advance(self, now: datetime, *, offered: bool, next_change: datetime | None) -> None:
+        """Record what is true now, in place."""
+        expected = self.expects(next_change, now)
+        unreported = self.unreported_change(now)
+        if unreported is not None and expected:
+            # The schedule's provider is away, so the windows are still unknown.
+            return
+        if unreported is not None or not offered:
+            for span in self.running(now):
+                self._count(span)
+            self.offered_since = None
+        if offered and self.offered_since is None:
+            self.offered_since = now
+        if not expected:
+            self.next_change = next_change and max(next_change, now)
+
+    def _count(self, span: Span) -> None:
+        for month, seconds in seconds_by_month(span.start, span.end):
+            offered, unmanaged = map(int, words_of_month(self.months, month) or (0, 0))
+            numbers = (offered, unmanaged + seconds) if span.unmanaged else (offered + seconds, unmanaged)
+            self.months = with_month(self.months, month, [str(min(each, _LARGEST)) for each in numbers])
+        if span.start >= span.end or not (span.unmanaged or is_near_turn(span.start, span.end)):
+            return
+        self.spans += f"{span.start.timestamp():.0f} {(span.end - span.start) // _SECOND}{' u' * span.unmanaged}\n"
+        while len(self.spans) > _SPANS_BYTES:
+            oldest, _, self.spans = self.spans.partition("\n")
+            self.spans_since = _read_span(oldest).end
+
+
+def read_windows(stored: object) -> Windows | None:
+    """Parse the field; None if there is none or it is damaged."""
+    try:
+        return msgspec.convert(stored, Windows)
+    except (msgspec.ValidationError, ValueError, OverflowError):
+        return None
+
+
+def announced_change(resolution: Resolution) -> datetime | None:
+    """Return the opening or close that a schedule announces, also if it is overdue."""
+    if not isinstance(resolution, Resolved) or resolution.until is None or resolution.until.year not in _YEARS:
+        return None
+    changed = resolution.display.last_transition_time
+    if changed and parse_rfc3339(changed) >= resolution.until:
+        # The change has happened, and its announcement was not cleared.
+        return None
+    return resolution.until.astimezone(UTC).replace(microsecond=0)
+
+
+def lacks_announcement(history: object, next_change: datetime | None, now: datetime) -> bool:
+    """Whether a stored history awaits another change than the announced one, and would take that for an outage."""
+    windows = read_windows(history.get("windows")) if isinstance(history, dict) else None
+    return windows is not None and not windows.expects(next_change, now)
+
+
+def _read_span(line: str) -> Span:
+    start, seconds, *unmanaged = line.split()
+    begins = datetime.fromtimestamp(int(start), UTC)
+    return Span(begins, begins + int(seconds) * _SECOND, bool(unmanaged))
