@@ -18,7 +18,7 @@ from fivespot.runtime.objects import Key
 
 from .concerns import Concern, concerns_of, concerns_of_deleted, members_of_failed_sets
 from .endings import ending_of
-from .ledger import ENDINGS, RETURN_PROBLEMS, Booking, Case, Ledger, News
+from .ledger import ENDINGS, JOIN_BROKE_OFF, RETURN_PROBLEMS, Booking, Case, Ledger, News
 from .servers import Fleet, WatchedServer
 
 _GIVE_UP_AFTER: Final = timedelta(days=3)
@@ -117,6 +117,9 @@ def _open(known: dict[str, Case], server: WatchedServer, concerns: Iterable[Conc
 
 def _continues_case(case: Case, concern: Concern) -> bool:
     """Whether a concern is the problem of a case although the topic differs."""
+    if concern.cause == case.cause == JOIN_BROKE_OFF:
+        # Each night has another Machine.
+        return concern.address == case.address
     if concern.news is News.NOT_CONFIRMED:
         # Release 0.5.0 has told of the oldest hand-back only.
         return not case.topic and case.news in RETURN_PROBLEMS
@@ -127,6 +130,7 @@ def _continues_case(case: Case, concern: Concern) -> bool:
 
 
 def _with_concern(case: Case | None, server: WatchedServer, concern: Concern, now: datetime) -> Case:
+    missed_windows = server.status.missed_windows
     return Case(
         namespace=server.key.namespace,
         name=server.key.name,
@@ -143,6 +147,11 @@ def _with_concern(case: Case | None, server: WatchedServer, concern: Concern, no
         status_checksum=server.status_checksum,
         history_since=server.history_since,
         told=case.told if case is not None else {},
+        cause=concern.cause,
+        missed_windows=missed_windows,
+        told_with=case.told_with if case is not None else "",
+        # An edit of the spec begins the count again.
+        muted_until=case.muted_until if case is not None and missed_windows >= case.missed_windows else 0,
     )
 
 

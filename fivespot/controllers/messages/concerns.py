@@ -1,4 +1,4 @@
-"""Chooses the problems of a server that call for a message (contract G1, G10 to G12). Pure.
+"""Chooses the problems of a server that call for a message (contract G1, G10 to G13). Pure.
 
 The verdicts are those of :mod:`fivespot.lending.health`. Each concern has a topic, and each topic is told by itself, so
 that an old problem hides no new one. The topic of a hand-back is the uid of its Machine.
@@ -13,25 +13,28 @@ from typing import Final, NamedTuple
 
 from fivespot.api import Reason
 from fivespot.contract.late import NOT_READY_IN_TIME, TEARDOWN_OVERDUE
+from fivespot.lending.controls import Want
 from fivespot.lending.health import OUTRANK_SCHEDULE, Health
 from fivespot.lending.host import describe_doubt, left_in_doubt
 from fivespot.lending.host_status import UnconfirmedHandback
 from fivespot.lending.problems import Code, Problem
 from fivespot.runtime.objects import Key, rfc3339
 
-from .ledger import News
+from .ledger import BRIEF_STAY, JOIN_BROKE_OFF, News
 from .servers import WatchedServer, machine_address
 
 _OBSTACLE_PATIENCE: Final = timedelta(hours=1)
 _ENDLESS_START: Final = timedelta(days=3)
 """Stands for three missed windows where the schedule does not close."""
 _SMALLEST_SET: Final = 3
+_MANAGER_TOPIC: Final = "manager"
 
 
 class Concern(NamedTuple):
     """A problem that somebody has to hear of.
 
     :param due: the deadline that it is about, or else its beginning.
+    :param cause: as in :class:`.ledger.Case`.
     """
 
     news: News
@@ -39,6 +42,7 @@ class Concern(NamedTuple):
     address: str
     detail: str
     due: datetime | None
+    cause: str = ""
 
 
 def concerns_of(server: WatchedServer, health: Health, now: datetime, *, set_failed: bool) -> Iterator[Concern]:
@@ -48,14 +52,20 @@ def concerns_of(server: WatchedServer, health: Health, now: datetime, *, set_fai
     """
     if (concern := _present_handback(server, health, now)) is not None:
         yield concern
+    # A late hand-back says by itself that no manager has reported.
+    if not health.late_back and (concern := _unreported_change(server, now)) is not None:
+        yield concern
     yield from (_doubt(server, handback) for handback in server.name.unconfirmed if not handback.silent)
     if server.deleting or server.status.decided_by in OUTRANK_SCHEDULE:
         return
     if (obstacle := health.obstacle) is not None:
         if _has_lasted(obstacle, _OBSTACLE_PATIENCE, now):
-            yield Concern(News.CANNOT_START, "launch", server.address, obstacle.message, obstacle.since)
-    elif (missed := _lasting_miss(server, health, now, set_failed=set_failed)) is not None:
-        yield Concern(News.NOT_JOINING, f"start {server.address}", server.address, missed.message, missed.since)
+            yield Concern(
+                News.CANNOT_START, "launch", server.address, obstacle.message, obstacle.since, obstacle.reason
+            )
+    elif (missed := _lasting_miss(server, health, now, set_failed=set_failed)) and not _join_broke_off(server):
+        cause = BRIEF_STAY if missed.code is Code.START_MISSED and server.joined_last_window else ""
+        yield Concern(News.NOT_JOINING, f"start {server.address}", server.address, missed.message, missed.since, cause)
 
 
 def concerns_of_deleted(server: WatchedServer, now: datetime) -> list[Concern]:
@@ -109,16 +119,38 @@ def _present_handback(server: WatchedServer, health: Health, now: datetime) -> C
             f"no manager has reported on the deadline of {rfc3339(late.since)}. The guards knew that time, and should "
             "have freed the servers. Until a manager runs again, nothing confirms that, and nothing is lent"
         )
-        return Concern(News.MANAGER_AWAY, "manager", address, detail, late.since)
+        return Concern(News.MANAGER_AWAY, _MANAGER_TOPIC, address, detail, late.since)
     if due is None or due > now:
         # A shutdown without a deadline, or a booking that status does not know of, is late since the problem began.
         due = late.since
     return Concern(News.LATE, server.machine_uid, address, late.message, due)
 
 
+def _unreported_change(server: WatchedServer, now: datetime) -> Concern | None:
+    change = None if server.windows is None else server.windows.unreported_change(now)
+    if change is None or server.deleting or server.status.decided_by in (Want.DISABLED, Want.KILLED):
+        return None
+    detail = (
+        f"the schedule was to {'close' if server.status.in_schedule else 'open'} at {rfc3339(change)}, and no manager "
+        "has reported that it did. No lending begins until the manager and the schedule's provider run"
+    )
+    return Concern(News.MANAGER_AWAY, _MANAGER_TOPIC, server.address, detail, change)
+
+
 def _doubt(server: WatchedServer, handback: UnconfirmedHandback) -> Concern:
     address = machine_address(handback) or server.address
-    return Concern(News.NOT_CONFIRMED, handback.machine_uid, address, describe_doubt(handback), handback.since)
+    doubt = Concern(News.NOT_CONFIRMED, handback.machine_uid, address, describe_doubt(handback), handback.since)
+    if not handback.join_broke_off:
+        return doubt
+    missed = server.reported_health.problem(Code.START_MISSED)
+    detail = f"{doubt.detail}; {missed.message}" if missed and address == server.address else doubt.detail
+    return doubt._replace(detail=detail, cause=JOIN_BROKE_OFF)
+
+
+def _join_broke_off(server: WatchedServer) -> bool:
+    """Whether the failing join is told as a hand-back that is not confirmed, or is about to be."""
+    joins = (each for each in (server.status.host, *server.name.unconfirmed) if each and each.join_broke_off)
+    return any((machine_address(join) or server.address) == server.address for join in joins)
 
 
 def _lasting_miss(server: WatchedServer, health: Health, now: datetime, *, set_failed: bool) -> Problem | None:

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from typing import Final
+
 from fivespot.api import ConditionType, Reason
 from fivespot.lending.controls import Want
 from fivespot.lending.health import Health, State
@@ -10,6 +12,9 @@ from fivespot.lending.problems import Code
 from .concerns import teardown_topic
 from .ledger import Case, News
 from .servers import Fleet, WatchedServer
+
+_ONLY_AT_CREATION: Final = (Reason.MACHINE_CREATION_FAILED, Reason.NODE_TAINTS_UNSUPPORTED, "")
+"""The causes that no dry run shows, so that they seem to end every morning. Release 0.6.0 stored no cause."""
 
 
 def ending_of(case: Case, server: WatchedServer, health: Health, fleet: Fleet) -> News | None:
@@ -25,17 +30,18 @@ def ending_of(case: Case, server: WatchedServer, health: Health, fleet: Fleet) -
         case News.CANNOT_START | News.NOT_JOINING if server.status.decided_by == Want.DISABLED:
             return News.RETIRED
         case News.CANNOT_START:
-            return News.CAN_START if _can_start(server, health) else None
+            return News.CAN_START if _can_start(case, server, health) else None
         case News.NOT_JOINING:
-            return News.JOINED if server.last_ready > (case.due or case.since) else None
+            joined = server.last_ready > (case.due or case.since)
+            return News.JOINED if joined and not server.status.missed_windows else None
     return _end_of_handback(case, server, health, fleet)
 
 
-def _can_start(server: WatchedServer, health: Health) -> bool:
+def _can_start(case: Case, server: WatchedServer, health: Health) -> bool:
     unchecked = server.status.condition(ConditionType.LAUNCHABLE).status == "Unknown"
-    # Some refusals show only at a real creation, and would end every morning.
     missed = health.problem(Code.START_MISSED)
-    unproven = missed is not None and missed.reason == Reason.NOT_LAUNCHABLE
+    refused = case.cause in _ONLY_AT_CREATION and missed is not None and missed.reason == Reason.NOT_LAUNCHABLE
+    unproven = refused and not (health.wanted and server.status.has_machine)
     return health.obstacle is None and health.problem(Code.NO_VERDICT) is None and not (unchecked or unproven)
 
 

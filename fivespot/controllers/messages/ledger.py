@@ -28,7 +28,10 @@ _REPORT_KEY: Final = "report.json"
 
 
 class News(StrEnum):
-    """What can be said of a server, in the order in which a message says it."""
+    """What can be said of a server, in the order in which a message says it.
+
+    After a roll-back, one unknown value makes the whole ledger unreadable. So a variant is a ``cause`` of its case.
+    """
 
     LATE = Code.LATE.value
     NOT_CONFIRMED = Code.NOT_CONFIRMED.value
@@ -54,6 +57,11 @@ RETURN_PROBLEMS: Final = frozenset({News.LATE, News.NOT_CONFIRMED, News.AT_RISK}
 _OPERATORS_PROBLEMS: Final = frozenset({News.MANAGER_AWAY, News.TEARDOWN_STUCK, News.CANNOT_START, News.NOT_JOINING})
 ENDINGS: Final = frozenset(News) - RETURN_PROBLEMS - _OPERATORS_PROBLEMS - {News.BOOKING_LOST}
 
+JOIN_BROKE_OFF: Final = "JoinBrokeOff"
+"""The cause of a hand-back that is not confirmed, although the server was never lent."""
+BRIEF_STAY: Final = "BriefStay"
+"""The cause of a missed window in which the server did join."""
+
 
 class Booking(msgspec.Struct, frozen=True):
     """A reclaim as it was last seen, so that its author can be told once its object is gone."""
@@ -74,6 +82,10 @@ class Case(msgspec.Struct, frozen=True, omit_defaults=True):
     :param history_since: when the history in that status began. A status that is erased begins a new one.
     :param told: the problem of which each recipient has heard last. An ending that leaves no doubt removes the entry.
     :param topic: tells the problems of one ScheduledMachine apart. Release 0.5.0 stored one for each, without a topic.
+    :param cause: tells variants of a problem apart: one of the constants above, or the reason why it cannot start.
+    :param missed_windows: the server's count when the problem was last seen.
+    :param told_with: the same for servers that one message named as failing to join. They share one ending.
+    :param muted_until: after that ending, the count of missed windows at which it is a problem of this server alone.
     """
 
     namespace: str
@@ -92,6 +104,10 @@ class Case(msgspec.Struct, frozen=True, omit_defaults=True):
     booking: Booking | None = None
     told: dict[str, News] = {}
     topic: str = ""
+    cause: str = ""
+    missed_windows: int = 0
+    told_with: str = ""
+    muted_until: int = 0
 
     @property
     def key(self) -> Key:

@@ -6,7 +6,7 @@ never delivers old news, and changes that cancel each other out send nothing.
 
 from __future__ import annotations
 
-from collections import defaultdict
+from collections import Counter, defaultdict
 from collections.abc import Iterator, Sequence
 from datetime import datetime, timedelta
 from typing import Final, NamedTuple
@@ -43,13 +43,21 @@ _OWNERS_INTERVAL: Final = timedelta(hours=2)
 """A recipient can get ``_BURST`` messages in a row, and earns one more in each interval."""
 _KEPT_FOR_PROBLEMS: Final = 2
 """Endings leave this much of the cap. A server that flaps then stays "late" and is no news, and another can be told."""
+_SMALLEST_GROUP: Final = 3
+_FURTHER_WINDOWS: Final = 3
+"""So many servers that fail to join together have a fault in common, and share one ending. One of them that misses so
+many further windows after it has a fault of its own."""
 
 
 class Owed(NamedTuple):
-    """The content of one message."""
+    """The content of one message.
+
+    :param sharing: further cases that the endings among ``cases`` stand for.
+    """
 
     recipient: str
     cases: tuple[Case, ...]
+    sharing: tuple[Case, ...] = ()
 
     @property
     def to_owner(self) -> bool:
@@ -65,7 +73,7 @@ def owed_to_operators(ledger: Ledger, destination: str, now: datetime) -> Iterat
     }
     untold = [case for case in untold if case.news is not News.MANAGER_AWAY or case.namespace not in known_away]
     if _is_due(ledger, destination, untold, now):
-        yield Owed(destination, tuple(untold))
+        yield Owed(destination, tuple(untold), _sharing_ending(ledger, untold, destination))
 
 
 def owed_to_owners(ledger: Ledger, now: datetime) -> Iterator[Owed]:
@@ -86,19 +94,37 @@ def after_delivery(ledger: Ledger, delivered: Owed, now: datetime) -> Ledger:
     """Return the ledger in which a recipient has been told."""
     recipient = delivered.recipient
     cases = {case.id: case for case in ledger.cases}
+    not_joining = Counter(case.namespace for case in delivered.cases if case.news is News.NOT_JOINING)
     for said in delivered.cases:
         # A problem that ended while its message was under way has been closed, and now needs its ending after all.
         case = cases.get(said.id) or replace(said, news=None, told={})
         told = {name: news for name, news in case.told.items() if name != recipient}
         if said.news is not None and (said.news not in ENDINGS or said.ends_in_doubt):
             told[recipient] = said.news
+        if said.news is News.NOT_JOINING:
+            in_group = not_joining[said.namespace] >= _SMALLEST_GROUP
+            case = replace(case, told_with=f"{said.namespace} {now.timestamp():.0f}" if in_group else "")
         cases[said.id] = replace(case, told=told)
+    for case in filter(None, (cases.get(each.id) for each in delivered.sharing)):
+        told = {name: news for name, news in case.told.items() if name != recipient}
+        cases[case.id] = replace(case, told=told, muted_until=case.missed_windows + _FURTHER_WINDOWS)
     rested_at = max(ledger.rested_at.get(recipient, now), now) + _interval(recipient)
     return Ledger(tuple(cases.values()), ledger.rested_at | {recipient: rested_at})
 
 
+def _sharing_ending(ledger: Ledger, untold: Sequence[Case], recipient: str) -> tuple[Case, ...]:
+    """Return the cases that were told together with a server that has joined, and whose own ending is not due."""
+    groups = {case.told_with for case in untold if case.news is News.JOINED and case.told_with}
+    said = {case.id for case in untold}
+    others = (case for case in ledger.cases if case.told_with in groups and case.id not in said)
+    # One that misses no windows, because its schedule never closes, could not be told again.
+    return tuple(case for case in others if recipient in case.told and case.missed_windows)
+
+
 def _is_untold(case: Case, recipient: str, now: datetime) -> bool:
     if case.news is None or case.news is case.told.get(recipient):
+        return False
+    if case.news is News.NOT_JOINING and case.missed_windows < case.muted_until:
         return False
     settled = now >= _arrival(case)
     if case.news in ENDINGS:

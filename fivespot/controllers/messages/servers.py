@@ -13,6 +13,7 @@ import msgspec
 from fivespot.api import Reason, names
 from fivespot.contract import clean
 from fivespot.contract.history import Period, read_history
+from fivespot.contract.history_windows import REPORT_PATIENCE, Windows, read_windows
 from fivespot.contract.reclaim import Reclaim, read_reclaims
 from fivespot.lending.bookings import MAX_RECLAIMS
 from fivespot.lending.health import Health, health_of, with_missed_booking
@@ -21,7 +22,7 @@ from fivespot.lending.owners import owners_of
 from fivespot.lending.problems import Code
 from fivespot.lending.server_view import Name, Servers, read_name
 from fivespot.lending.servers import Server, ServerFields, read_server
-from fivespot.lending.status import Status, mapping_at, text_at
+from fivespot.lending.status import Status, mapping_at, text_at, value_at
 from fivespot.runtime.objects import Key, Object, Projection
 
 from .settings import MessageSettings
@@ -59,6 +60,8 @@ class WatchedServer:
     :param confirmed: the uids of the Machines whose hand-back a person has confirmed.
     :param last_ready: until when it was last lent.
     :param missed_window: the opening of the last window, if it could have joined in it and did not.
+    :param joined_last_window: it was ready at some time in the last window that has ended.
+    :param windows: has the change of its schedule that a manager has to report next.
     """
 
     key: Key
@@ -79,6 +82,8 @@ class WatchedServer:
     set_name: str
     last_ready: datetime
     missed_window: datetime | None
+    joined_last_window: bool
+    windows: Windows | None
 
     @property
     def machine_uid(self) -> str:
@@ -130,6 +135,7 @@ def read_watched(obj: Object, settings: MessageSettings) -> WatchedServer:
     reclaims = tuple(read_reclaims(obj.head.annotations))
     name = read_name(obj.head, body)
     periods = _periods(status)
+    windows = read_windows(value_at(status.raw, "history", "windows"))
     return WatchedServer(
         key=obj.key,
         uid=obj.head.uid,
@@ -140,7 +146,7 @@ def read_watched(obj: Object, settings: MessageSettings) -> WatchedServer:
         status=status,
         status_checksum=zlib.crc32(msgspec.json.encode(status.raw, order="sorted")),
         reported_health=health,
-        quiet_until=_quiet_until(health, status),
+        quiet_until=_quiet_until(health, status, windows),
         reclaims=reclaims,
         bookings={
             reclaim.key: (reclaim, mailbox)
@@ -153,6 +159,8 @@ def read_watched(obj: Object, settings: MessageSettings) -> WatchedServer:
         set_name=obj.head.labels.get(names.LABEL_SET, ""),
         last_ready=max((period.unwanted or _FOR_EVER for period in periods if period.ready), default=_LONG_AGO),
         missed_window=_missed_window(health, periods),
+        joined_last_window=next((period.ready is not None for period in reversed(periods) if period.unwanted), False),
+        windows=windows,
     )
 
 
@@ -161,10 +169,11 @@ def machine_address(lent: LentServer) -> str:
     return _address(read_server(lent.server)) or clean(lent.provider_id, _NAME_BYTES)
 
 
-def _quiet_until(health: Health, status: Status) -> datetime:
+def _quiet_until(health: Health, status: Status, windows: Windows | None) -> datetime:
     if health.troubles or status.unconfirmed:
         return _LONG_AGO
-    return health.deadline.gone_by or health.teardown_due or _FOR_EVER
+    report_due = windows.next_change + REPORT_PATIENCE if windows and windows.next_change else _FOR_EVER
+    return min(health.deadline.gone_by or health.teardown_due or _FOR_EVER, report_due)
 
 
 def _periods(status: Status) -> list[Period]:

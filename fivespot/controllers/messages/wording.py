@@ -16,7 +16,7 @@ from fivespot.lending.status import read_instant
 from fivespot.schedule import Zone
 from fivespot.schedule.intervals import seconds_of
 
-from .ledger import ENDINGS, Case, News, by_turns
+from .ledger import BRIEF_STAY, ENDINGS, JOIN_BROKE_OFF, Case, News, by_turns
 from .owed import Owed
 
 Tone = Literal["info", "success", "warning", "failure"]
@@ -40,6 +40,11 @@ _LABELS: Final = {
     News.CAN_START: "able to start again",
     News.JOINED: "able to join again",
     News.RETIRED: "no longer scheduled",
+}
+_LABELS_OF_CAUSES: Final = {
+    (News.NOT_CONFIRMED, JOIN_BROKE_OFF): "not confirmed as back after a failed join",
+    (News.NOT_JOINING, BRIEF_STAY): "failing to stay up",
+    (News.JOINED, BRIEF_STAY): "able to stay up again",
 }
 _OWNERS_ENDINGS: Final = {
     News.DELETED: "Its entry was deleted or renamed. Nothing has confirmed that the cluster's jobs have left it.",
@@ -97,6 +102,11 @@ class Wording:
         groups = {news: cases for news in News if (cases := _cases_with(news, owed))}
         write_section = self._owners_section if owed.to_owner else self._operators_section
         closing = []
+        if owed.sharing:
+            closing.append(
+                f"Reported together with them, and still to join: {len(owed.sharing):,}. "
+                "You hear of such a server again only if it misses three more windows."
+            )
         most_urgent = next(iter(groups))
         if most_urgent not in ENDINGS:
             if not owed.to_owner:
@@ -117,7 +127,7 @@ class Wording:
         )
 
     def _operators_section(self, news: News, cases: list[Case]) -> Section:
-        heading = f"{_LABELS[news].capitalize()} ({len(cases):,})"
+        heading = f"{_label(news, cases).capitalize()} ({len(cases):,})"
         # Servers of one schedule mostly go wrong in the same way, which is then said once.
         said_once = news not in ENDINGS and len(set(map(_in_general, cases[:_MOST_LISTED]))) == 1
         if said_once:
@@ -135,7 +145,7 @@ class Wording:
 
     def _owners_section(self, news: News, cases: list[Case]) -> Section:
         entries = [f"{_server(case)}: {self._owners_sentences(news, case)}" for case in cases[:_MOST_LISTED]]
-        return Section(f"{_LABELS[news].capitalize()}:", entries, len(cases))
+        return Section(f"{_label(news, cases).capitalize()}:", entries, len(cases))
 
     def _owners_sentences(self, news: News, case: Case) -> str:
         if news in ENDINGS:
@@ -172,6 +182,11 @@ def _cases_with(news: News, owed: Owed) -> list[Case]:
     return by_turns(cases)
 
 
+def _label(news: News, cases: list[Case]) -> str:
+    labels = {_LABELS_OF_CAUSES.get((news, case.cause), _LABELS[news]) for case in cases}
+    return labels.pop() if len(labels) == 1 else _LABELS[news]
+
+
 def _in_general(case: Case) -> str:
     """Return the detail without the name that the server's objects have."""
     return case.detail.replace(f" {case.name} ", " ")
@@ -188,7 +203,8 @@ def _title(groups: dict[News, list[Case]], *, to_owner: bool) -> str:
         subject = "1 of your servers is" if to_owner else "1 server is"
     else:
         subject = f"{counts[first]:,} {'of your ' if to_owner else ''}servers are"
-    return ", ".join([f"{subject} {_LABELS[first]}", *(f"{counts[news]:,} {_LABELS[news]}" for news in others)])
+    labels = {news: _label(news, cases) for news, cases in groups.items()}
+    return ", ".join([f"{subject} {labels[first]}", *(f"{counts[news]:,} {labels[news]}" for news in others)])
 
 
 def _tone(most_urgent: News) -> Tone:

@@ -6,7 +6,7 @@ import pytest
 
 from fivespot.api import names
 from support.messages import OWNER, lent_with_messages
-from support.nights import ADDRESS, SSH
+from support.nights import ADDRESS, SCHEDULES, SSH, hours
 
 pytestmark = pytest.mark.virtual_time
 
@@ -154,3 +154,26 @@ async def test_the_operators_hear_of_a_machine_that_stays_for_an_hour(tmp_path, 
         await night.until(95)
         assert post.counts() == {"chat": 2}
         assert "late" not in night.returns
+
+
+@pytest.mark.contract("G13", "B18.16")
+async def test_joins_that_break_off_are_told_once_and_hide_no_later_lending(tmp_path):
+    failure = "failed to provision RemoteMachine: failed to run command: Process exited with status 7"
+    async with lent_with_messages(tmp_path) as (night, post):
+        night.rig.of(SCHEDULES).edit(**hours(*((opening, opening + 19) for opening in range(1, 140, 25))))
+        await night.until(22)
+        night.host.join = lambda *_: failure
+        await night.until(122)
+        assert post.counts() == EVERYBODY_ONCE
+        assert "status 7" in post.inboxes["chat"][0].body
+        assert [each.join_broke_off for each in night.status.unconfirmed] == [True]
+        assert night.returns == {"on time": 1, "not confirmed": 4}
+
+        del night.host.join
+        await night.until(131)
+        assert post.counts() == {"chat": 2, OWNER: 2}
+        night.host.fail("cut off")
+        night.rig.annotate({"5spot.finos.org/reclaim": '{"now": true}'})
+        await night.until(140)
+        assert night.host.running
+        assert post.counts() == {"chat": 3, OWNER: 3}

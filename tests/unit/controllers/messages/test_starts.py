@@ -7,12 +7,14 @@ from contextlib import asynccontextmanager
 import pytest
 
 from fivespot.api import names
+from fivespot.contract.history import read_history
+from fivespot.testing.clusterapi.workload import set_node_ready
 from support.messages import OWNER, lent_with_messages
-from support.nights import SSH
+from support.nights import SCHEDULES, SSH, hours
 
 pytestmark = pytest.mark.virtual_time
 
-WINDOWS = [(opening, opening + 12) for opening in range(5, 80, 15)]
+WINDOWS = [(opening, opening + 12) for opening in range(5, 140, 15)]
 """Each leaves five minutes to join."""
 
 
@@ -27,6 +29,10 @@ async def lab(secret, *, failing, working=0, joins_after=0, **spec):
             if number < failing:
                 night.hosts[script["address"]].fail("sshd down")
         yield night, post, night.rig.named("desk-0")
+
+
+def totals_of(desk):
+    return read_history(desk.status["history"]).totals(desk.cluster.clock.now())["2026-01"]
 
 
 @pytest.mark.contract("G11", "B12.8", "B12.9")
@@ -44,6 +50,8 @@ async def test_three_missed_windows_are_told_once_with_their_cause_and_once_when
             await night.stop_manager()
             await night.start_manager()
         assert "over SSH" in post.inboxes["chat"][0].body
+        totals = totals_of(desk)
+        assert (totals.missed_starts, totals.late_starts, totals.handbacks) == (4, 0, 0)
         night.hosts["198.51.100.0"].recover()
         await night.until(79)
         assert (desk.state("StartMissed"), post.counts()) == (None, {"chat": 2})
@@ -100,3 +108,111 @@ async def test_a_server_that_cannot_start_is_told_after_an_hour_unless_it_is_dis
         desk.edit(**repair)
         await night.until(82)
         assert post.counts() == {"chat": 2}
+
+
+async def spoil(night, window, how):
+    """Let desk-0 go wrong in one window, and be as before once that is over."""
+    opening, close = WINDOWS[window]
+    host = night.hosts["198.51.100.0"]
+    await night.until(opening - 0.5 if how == "off" else opening + 0.3)
+    if how == "not ready":
+        await set_node_ready(night.rig.client, host.node, ready=False, now=night.rig.cluster.clock.now())
+    elif how == "taken back":
+        host.take_back()
+    elif how != "fine":
+        host.fail("off")
+    await night.until(close + 1)
+    host.recover()
+
+
+@pytest.mark.contract("G11", "B12.10")
+@pytest.mark.parametrize(
+    ("windows", "brief"),
+    [
+        (["not ready"] * 4, 4),
+        (["off", "not ready", "off", "not ready", "off"], 2),
+        (["not ready", "not ready", "taken back", "not ready"], 3),
+    ],
+)
+async def test_windows_with_next_to_no_time_ready_are_told_once_and_end_when_it_stays_up(tmp_path, windows, brief):
+    async with lab(tmp_path, failing=0, working=1, joins_after=5) as (night, post, desk):
+        for window, how in enumerate(windows):
+            await spoil(night, window, how)
+            spoilt = sum(each != "taken back" for each in windows[: window + 1])
+            assert (desk.status["missedWindows"], post.counts()) == (spoilt, {"chat": 1} if spoilt >= 3 else {})
+        assert totals_of(desk).brief_stays == brief
+        await spoil(night, len(windows), "fine")
+        assert (desk.state("StartMissed"), post.counts()) == (None, {"chat": 2})
+
+
+@pytest.mark.contract("B12.10")
+async def test_a_good_window_begins_the_count_again(tmp_path):
+    async with lab(tmp_path, failing=0, working=1, joins_after=5) as (night, post, desk):
+        for window, how in enumerate(["not ready", "not ready", "fine", "not ready"]):
+            await spoil(night, window, how)
+        assert (desk.state("StartMissed"), post.counts()) == (("True", "MissedOnce"), {})
+
+
+@pytest.mark.contract("G11.1")
+async def test_a_fault_of_a_whole_set_has_one_ending_and_hides_no_server_that_keeps_failing(tmp_path):
+    async with lab(tmp_path, failing=4) as (night, post, _):
+        for minute, repaired in ((19, (0, 1)), (34, (2,))):
+            await night.until(minute)
+            for number in repaired:
+                night.hosts[f"198.51.100.{number}"].recover()
+        await night.until(49)
+        assert post.counts() == {"chat": 2}
+        await night.until(94)
+        [last] = post.inboxes["chat"][2:]
+        assert [f"desk-{number} " in last.body for number in range(4)] == [False, False, False, True]
+
+
+@pytest.mark.contract("G12")
+async def test_an_obstacle_ends_for_all_servers_at_its_repair_also_for_one_that_is_off(tmp_path):
+    async with lab(tmp_path, failing=1, working=2, readyTimeout="1m", clusterName="batch") as (night, post, desk):
+        await night.until(77)
+        assert (desk.state("StartMissed"), post.counts()) == (("True", "NotLaunchable"), {"chat": 1})
+        await night.rig.system.add_cluster("default", "batch")
+        await night.until(109)
+        [ending] = post.inboxes["chat"][1:]
+        assert all(f"desk-{number} " in ending.body for number in range(3))
+
+
+@pytest.mark.contract("G10", "B14.13")
+async def test_a_manager_that_is_away_at_an_opening_is_told_once_to_the_operators(tmp_path):
+    async with lab(tmp_path, failing=0, working=2) as (night, post, desk):
+        await night.until(18)
+        await night.stop_manager()
+        await night.until(29)
+        assert post.counts() == {}
+        await night.until(63)
+        assert post.counts() == {"chat": 1}
+        assert totals_of(desk).unmanaged_seconds == 43 * 60
+        await night.start_manager()
+        await night.until(78)
+        assert post.counts() == {"chat": 2}
+        totals = totals_of(desk)
+        assert (totals.offered_seconds, totals.unmanaged_seconds) == pytest.approx((2 * 12 * 60, 43 * 60), abs=5)
+
+
+@pytest.mark.contract("G10", "B14.2")
+async def test_an_opening_that_is_put_off_is_not_taken_for_an_outage(tmp_path):
+    async with lab(tmp_path, failing=0, working=1) as (night, post, desk):
+        await night.until(18)
+        desk.of(SCHEDULES, "desk-0").edit(**hours(WINDOWS[0], (70, 90)))
+        await night.until(75)
+        assert (totals_of(desk).unmanaged_seconds, post.counts()) == (0, {})
+
+
+@pytest.mark.contract("B14.12")
+@pytest.mark.parametrize(
+    ("annotation", "minutes"), [(None, 24), ("5spot.finos.org/reclaim", 21), (names.ANNOTATION_PAUSED, 21)]
+)
+async def test_the_windows_are_offered_less_what_is_withheld(tmp_path, annotation, minutes):
+    async with lab(tmp_path, failing=1) as (night, _, desk):
+        for minute, value in ((18, "true"), (23, None)):
+            await night.until(minute)
+            if annotation:
+                desk.annotate({annotation: value})
+        await night.until(34)
+        assert totals_of(desk).offered_seconds == pytest.approx(minutes * 60, abs=5)
