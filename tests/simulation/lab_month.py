@@ -1,9 +1,9 @@
-"""An ordinary month of the README's set with eight guarded servers: what happens, and what the servers then did."""
+"""Two months of the README's set with eight guarded servers: what happens, and what the servers then did."""
 
 from __future__ import annotations
 
 import asyncio
-from contextlib import asynccontextmanager
+from contextlib import AsyncExitStack, asynccontextmanager
 from dataclasses import dataclass
 from datetime import UTC, datetime, timedelta
 from functools import partial
@@ -13,6 +13,8 @@ from zoneinfo import ZoneInfo
 from fivespot.api import names, scheduledmachineset
 from fivespot.controllers import scheduledmachineset as sets
 from fivespot.controllers.scheduledmachine import Timings
+from fivespot.lending.bookings import new_reclaim
+from fivespot.lending.pause import Pause
 from fivespot.testing.cluster import EmbeddedCluster
 from fivespot.testing.clusterapi import KindFamily, SimulatedHosts
 from fivespot.testing.clusterapi.core import CLUSTERS
@@ -23,11 +25,12 @@ from support.rig import in_memory
 
 from .recipients import Recipients
 
-__all__ = ["NO_LOGIN", "NO_ROUTE", "ZONE", "LabMonth", "june"]
+__all__ = ["BROKEN_JOIN", "NO_LOGIN", "NO_ROUTE", "ZONE", "EventfulMonth", "LabMonth", "june"]
 
 ZONE = ZoneInfo("Europe/Berlin")
 NO_ROUTE = "no route to host"
 NO_LOGIN = "ssh: unable to authenticate"
+BROKEN_JOIN = "failed to run command: Process exited with status 1"
 
 _README = Path(__file__).parents[2] / "README.md"
 _FAMILY = KindFamily(
@@ -51,12 +54,16 @@ def june(day, time):
 class Night:
     """What one server did in one window, as its console shows it.
 
+    :ivar opening: that of the window, or when a manager came back in it.
+    :ivar broke_off: the join command ran and failed.
     :ivar silent_since: when it lost power or its network.
     :ivar freed: when its guard had stopped the jobs, if it could report that.
     :ivar overran: jobs ran at the close.
     """
 
     opening: datetime
+    close: datetime
+    broke_off: bool = False
     joined: datetime | None = None
     silent_since: datetime | None = None
     freed: datetime | None = None
@@ -67,10 +74,14 @@ class _Host(SimulatedHost):
     """Notes its night, and has a cause for each join that fails."""
 
     night: Night
+    join_fails = False
 
     def join(self, node, guard):
         if self.fault is not None:
             return f"{_NO_CONNECTION} {NO_LOGIN if self.fault == 'sshd down' else NO_ROUTE}"
+        if self.join_fails:
+            self.night.broke_off = True
+            return f"failed to provision RemoteMachine: {BROKEN_JOIN}"
         failure = super().join(node, guard)
         if not failure:
             self.night.joined = self.night.joined or self._now()
@@ -95,22 +106,26 @@ class _Hosts(SimulatedHosts):
 
 
 class LabMonth:
-    """The servers gpu-1 to gpu-8, from 1 June until noon of 1 July.
+    """An ordinary month of the servers gpu-1 to gpu-8, from 1 June until noon of 1 July.
 
-    :ivar nights: by the name of the server.
+    :ivar nights: by the name of the server; only those in which it was offered while a manager ran.
     :ivar messages: all that people received.
     """
+
+    without_manager = timedelta()
+    """The time from the first opening that no manager saw until one came back."""
 
     def __init__(self):
         self.cluster = EmbeddedCluster(start=june(1, "00:00").astimezone(UTC), stride=36_000)
         self.nights = {f"gpu-{number}": [] for number in _NUMBERS}
         self.messages = []
         self._hosts = _Hosts()
+        self._managers = AsyncExitStack()
         self._addresses = {number: f"192.0.2.{40 + number}" for number in _NUMBERS}
 
     def _agenda(self):
         for day in _WORKING_DAYS:
-            yield june(day, "18:59"), partial(self._begin_night, june(day, "19:00"))
+            yield june(day, "18:59"), partial(self._begin_night, day)
             yield june(day + 1, "07:00"), self._end_night
             if number := _SWITCHED_OFF.get(f"{june(day, '12:00'):%a}"):
                 yield june(day, "20:30"), partial(self._fail, number, "off")
@@ -140,17 +155,20 @@ class LabMonth:
             self._set = in_memory(system, "gpu", kind=sets.SETS)
             self._set.of(CLUSTERS, "prod").annotate({names.ANNOTATION_KUBERNETES_VERSION: "v1.34.4"})
             self._apply_readme()
-            async with (
-                # The clock is never stepped here, and checking it every ten seconds would be much of the work.
-                system.manager(timings=Timings(clock_check=3600.0)),
-                cluster.manager(sets.build, name="fleet"),
-                Recipients(cluster, self.messages.append).open(ZONE.key),
-            ):
+            self._system = system
+            async with self._managers, Recipients(cluster, self.messages.append).open(ZONE.key):
+                await self._start_managers()
                 for at, step in sorted(self._agenda(), key=lambda entry: entry[0]):
                     await self._until(at)
-                    step()
+                    if (waiting := step()) is not None:
+                        await waiting
                 await self._until(june(31, "12:00"))
                 yield
+
+    async def _start_managers(self):
+        # The clock is never stepped here, and checking it every ten seconds would be much of the work.
+        await self._managers.enter_async_context(self._system.manager(timings=Timings(clock_check=3600.0)))
+        await self._managers.enter_async_context(self.cluster.manager(sets.build, name="fleet"))
 
     async def _until(self, at):
         await asyncio.sleep((at - self.cluster.clock.now()).total_seconds())
@@ -184,11 +202,56 @@ class LabMonth:
         self._addresses[number] = address
         self._set.edit(hosts=self._entries())
 
-    def _begin_night(self, opening):
+    def _begin_night(self, day):
         for number in _NUMBERS:
-            night = self._host(number).night = Night(opening)
-            self.nights[f"gpu-{number}"].append(night)
+            opening = self._opening(number, day)
+            night = self._host(number).night = Night(opening, june(day + 1, "07:00"))
+            if opening is not None:
+                self.nights[f"gpu-{number}"].append(night)
+
+    def _opening(self, _number, day):
+        return june(day, "19:00")
 
     def _end_night(self):
         for host in map(self._host, _NUMBERS):
             host.night.overran = host.running
+
+
+class EventfulMonth(LabMonth):
+    """The same with a desk that sleeps, a join that fails, a holiday week, a dead manager, a late start and a hold."""
+
+    without_manager = june(29, "22:00") - june(26, "19:00")
+
+    def _agenda(self):
+        yield from super()._agenda()
+        # For two weeks, gpu-6 suspends a quarter of an hour after each opening.
+        for day in _WORKING_DAYS[:10]:
+            yield june(day, "19:15"), partial(self._fail, 6, "off")
+            yield june(day + 1, "08:30"), partial(self._recover, 6)
+        yield june(15, "12:00"), partial(setattr, self._host(7), "join_fails", True)
+        yield june(22, "12:00"), partial(setattr, self._host(7), "join_fails", False)
+        # In the holiday week one owner switches gpu-8 off, and another keeps gpu-1 for a long computation.
+        yield june(22, "09:00"), partial(self._fail, 8, "off")
+        yield june(29, "09:00"), partial(self._recover, 8)
+        yield june(22, "09:00"), partial(self._reclaim, 1, june(26, "09:00"))
+        yield june(26, "12:00"), self._managers.aclose
+        yield june(29, "22:00"), self._start_managers
+        # gpu-2 is switched on late one evening, and held past the close one morning.
+        yield june(4, "18:00"), partial(self._fail, 2, "off")
+        yield june(4, "20:00"), partial(self._recover, 2)
+        yield june(17, "06:30"), partial(self._hold, 2, june(17, "07:20"))
+
+    def _opening(self, number, day):
+        if day == 26 or (number == 1 and 22 <= day < 26):
+            return None
+        return june(day, "22:00" if day == 29 else "19:00")
+
+    def _reclaim(self, number, until):
+        reclaim = new_reclaim("ana", self.cluster.clock.now(), until=until)
+        self._member(number).annotate({reclaim.key: reclaim.encode()})
+
+    def _hold(self, number, until):
+        self._member(number).annotate({names.ANNOTATION_PAUSED: Pause(until=until).encode()})
+
+    def _member(self, number):
+        return in_memory(self._system, f"gpu-{number}")

@@ -1,4 +1,4 @@
-"""In an ordinary month people hear of each lasting fault and of little else, and the report is true.
+"""Over a month, people hear of each lasting fault and of little else, and the report is true.
 
 ``pytest --programs -s`` on this file prints the messages.
 """
@@ -6,6 +6,7 @@
 from __future__ import annotations
 
 import asyncio
+import math
 import sys
 from contextlib import AsyncExitStack
 from dataclasses import replace
@@ -16,11 +17,12 @@ from structlog.testing import capture_logs
 
 from fivespot.cli.cluster import flags
 from fivespot.controllers.messages import controller, store
+from fivespot.runtime.objects import rfc3339
 from fivespot.testing.clusterapi import providers
 from fivespot.testing.virtual_time import VirtualTimeLoop
 from support.rig import in_memory
 
-from .lab_month import NO_LOGIN, NO_ROUTE, ZONE, LabMonth, june
+from .lab_month import BROKEN_JOIN, NO_LOGIN, NO_ROUTE, ZONE, EventfulMonth, LabMonth, june
 from .recipients import OPERATORS
 
 FAULTS = {
@@ -28,8 +30,16 @@ FAULTS = {
     "gpu-4": (NO_ROUTE, june(15, "19:00"), june(19, "19:00")),
     "gpu-5": (NO_ROUTE, june(25, "19:00"), None),
 }
-"""The cause of each lasting fault, the third opening that it spoils, and the first after its repair."""
-NIGHT = timedelta(hours=12)
+"""The cause of each lasting fault, the opening of the window in which it is told, and the first after its repair."""
+FURTHER_FAULTS = {
+    "gpu-6": ("silent since", june(3, "19:00"), june(15, "19:00")),
+    "gpu-7": (BROKEN_JOIN, june(15, "19:00"), june(22, "19:00")),
+    "gpu-8": (NO_ROUTE, june(24, "19:00"), june(29, "22:00")),
+}
+MINUTE = timedelta(minutes=1)
+HOUR = timedelta(hours=1)
+NIGHT = 12 * HOUR
+READY_TIMEOUT = 30 * MINUTE
 
 
 def play(month, monkeypatch):
@@ -49,6 +59,10 @@ def play(month, monkeypatch):
         )
         stack = AsyncExitStack()
         runner.run(stack.enter_async_context(month.played()))
+        for each in month.messages:
+            sys.stdout.write(
+                f"\n--- {time_of(each):%a %d %B %H:%M}, to {each.recipient}\n{each.title}\n\n{each.body}\n"
+            )
         try:
             return in_memory(month.cluster, runner=runner).json(f"report --month all --timezone {ZONE.key}")
         finally:
@@ -59,64 +73,112 @@ def time_of(message):
     return june(1, "00:00") + timedelta(seconds=message.at)
 
 
-def handbacks_in(nights):
-    """B18.3: the removal of a Machine that never joined counts too, unless its server is still in doubt."""
-    handbacks = 0
-    in_doubt = False
-    for night in nights:
-        if night.joined or not in_doubt:
-            handbacks += 1
-        if night.joined:
-            in_doubt = night.freed is None
-    return handbacks
+def hours(duration, *, within=timedelta(minutes=1)):
+    return pytest.approx(duration / HOUR, abs=within / HOUR)
 
 
-def counted(*servers):
-    """Return the columns of the report, given the nights of each server."""
+def share(part, whole):
+    return pytest.approx(part / whole, abs=0.001)
+
+
+def time_ready(night):
+    return (night.silent_since or night.freed) - night.joined
+
+
+def lead_time(nights):
+    """Return the whole minutes, in seconds, that were enough for all punctual starts but the slowest."""
+    starts = sorted(night.joined - night.opening for night in nights if night.joined)
+    enough = [start for start in starts if start <= READY_TIMEOUT][-2]
+    # Status has whole seconds.
+    return math.ceil(int(enough.total_seconds()) / 60) * 60
+
+
+def counted(month, *servers):
+    """Return every column of the report, given the nights of each server."""
     nights = [night for server in servers for night in server]
-    handbacks = sum(map(handbacks_in, servers))
     lent = [night for night in nights if night.joined]
-    unconfirmed = sum(night.freed is None for night in lent)
-    ready = sum(((night.silent_since or night.freed) - night.joined for night in lent), timedelta())
+    late_starts = sum(night.joined - night.opening > READY_TIMEOUT for night in lent)
+    brief = sum(time_ready(night) < (night.close - night.opening) / 10 for night in lent)
+    silent = sum(night.silent_since is not None for night in lent)
+    broken = sum(night.broke_off for night in nights)
+    minutes_late = [(night.freed - night.close) / MINUTE for night in lent if night.overran]
+    back_on_time = share(len(lent) - silent - len(minutes_late), len(lent) - silent + broken)
+    # The cluster takes most of a minute to notice that a Node is silent.
+    ready = hours(sum(map(time_ready, lent), timedelta()), within=len(lent) * MINUTE)
     return {
+        "machines": len(servers),
+        "withoutRecord": 0,
+        "since": rfc3339(june(1, "00:00")),
+        "partlyUtc": False,
+        "hoursReady": ready,
+        "replicaHours": ready,
+        "hoursOffered": hours(sum((night.close - night.opening for night in nights), timedelta())),
+        "hoursWithoutManager": hours(month.without_manager * len(servers)),
         "activations": len(nights),
-        "lateStarts": len(nights) - len(lent),
-        "missedStarts": 0,
-        "upOnTime": pytest.approx(len(lent) / len(nights), abs=0.001),
-        "interruptedStays": sum(night.silent_since is not None for night in lent),
-        "lateHandbacks": sum(night.overran for night in lent),
-        "minutesLate": 0,
+        "lateStarts": late_starts,
+        "missedStarts": len(nights) - len(lent),
+        "briefStays": brief,
+        "upOnTime": share(len(lent) - late_starts - brief, len(nights)),
+        "interruptedStays": silent,
+        "handbacks": len(lent) + broken,
+        "lateHandbacks": len(minutes_late),
+        "minutesLate": pytest.approx(sum(minutes_late), abs=0.1),
+        "worstMinutesLate": pytest.approx(max(minutes_late, default=0), abs=0.1),
+        "lateWithoutMinutes": 0,
         "unseenHandbacks": 0,
-        "unconfirmedHandbacks": unconfirmed,
-        "silentHandbacks": sum(night.silent_since is not None for night in lent),
-        "handbacks": handbacks,
-        "backOnTime": pytest.approx(1 - unconfirmed / handbacks, abs=0.001),
-        # The cluster takes most of a minute to notice that a Node is silent.
-        "hoursReady": pytest.approx(ready / timedelta(hours=1), abs=len(lent) / 60),
+        "unconfirmedHandbacks": silent + broken,
+        "silentHandbacks": silent,
+        "backOnTime": back_on_time,
+        "onTime": back_on_time,
+        "enoughLeadTimeSeconds": max(map(lead_time, servers)),
+        # The guard's ten seconds, the provider's twenty and Cluster API's pause of twenty.
+        "enoughReserveSeconds": 60,
     }
+
+
+def assert_report_is_true(month, report):
+    rows = {row.pop("name"): row for row in report["rows"]}
+    assert rows.keys() == month.nights.keys()
+    for name, nights in month.nights.items():
+        assert rows[name] == {"namespace": "default", **counted(month, nights)}, name
+    assert report["total"] == counted(month, *month.nights.values())
+
+
+def assert_each_fault_is_told_once(messages, faults):
+    for name, (cause, spoilt, repaired) in faults.items():
+        alarm, *endings = (each for each in messages if each.headings(name))
+        assert cause in alarm.body
+        assert spoilt < time_of(alarm) < spoilt + NIGHT, name
+        assert len(endings) == (1 if repaired else 0), name
+        assert all(repaired < time_of(each) < repaired + NIGHT for each in endings), name
 
 
 @pytest.mark.costly
 def test_an_ordinary_month_of_a_guarded_lab(monkeypatch):
     month = LabMonth()
     report = play(month, monkeypatch)
-    for each in month.messages:
-        sys.stdout.write(f"\n--- {time_of(each):%a %d %B %H:%M}, to {each.recipient}\n{each.title}\n\n{each.body}\n")
     assert not any(night.overran for nights in month.nights.values() for night in nights)
 
     assert {each.recipient for each in month.messages} == {OPERATORS}
     assert len(month.messages) <= 8
-    about = {name: [each for each in month.messages if each.headings(name)] for name in month.nights}
-    assert {name for name, messages in about.items() if messages} == FAULTS.keys()
-    for name, (cause, third_opening, repaired) in FAULTS.items():
-        alarm, *endings = about[name]
-        assert cause in alarm.body
-        assert third_opening < time_of(alarm) < third_opening + NIGHT, name
-        assert len(endings) == (1 if repaired else 0), name
-        assert all(repaired < time_of(each) < repaired + NIGHT for each in endings), name
+    assert {name for name in month.nights for each in month.messages if each.headings(name)} == FAULTS.keys()
+    assert_each_fault_is_told_once(month.messages, FAULTS)
+    assert_report_is_true(month, report)
 
-    rows = {row["name"]: row for row in report["rows"]} | {"total": report["total"]}
-    counts = {name: counted(nights) for name, nights in month.nights.items()}
-    counts["total"] = counted(*month.nights.values())
-    for name, expected in counts.items():
-        assert {column: rows[name][column] for column in expected} == expected, name
+
+@pytest.mark.costly
+@pytest.mark.contract("B14.9", "B14.12", "B14.13", "G10", "G11", "G13")
+def test_an_eventful_month_of_a_guarded_lab(monkeypatch):
+    month = EventfulMonth()
+    report = play(month, monkeypatch)
+
+    away, back = (each for each in month.messages if each.headings("gpu-1"))
+    assert timedelta() < time_of(away) - june(26, "19:00") < 15 * MINUTE
+    assert timedelta() < time_of(back) - june(29, "22:00") < 15 * MINUTE
+    others = [each for each in month.messages if each.recipient == OPERATORS and each not in (away, back)]
+    assert_each_fault_is_told_once(others, FAULTS | FURTHER_FAULTS)
+    assert {time_of(each).day for each in others if each.headings("gpu-2")} == {17}, "only the hold is news"
+    mails = [each for each in month.messages if each.recipient != OPERATORS and not each.headings("gpu-2")]
+    assert_each_fault_is_told_once(mails, {"gpu-7": ("failed join", *FURTHER_FAULTS["gpu-7"][1:])})
+    assert len(mails) == 2, "the owners hear only of servers on which jobs may run"
+    assert_report_is_true(month, report)
