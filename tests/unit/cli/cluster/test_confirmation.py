@@ -165,10 +165,12 @@ def test_a_server_that_is_cut_off_is_in_doubt_everywhere_until_it_joins_again(ri
     assert (lab.desk.state("Ready")[0], rig.of(SETS, "lab").state("Ready")[0]) == ("True", "True")
 
     total = rig.json("report desk")["total"]
-    assert [total[field] for field in ("unconfirmedHandbacks", "lateHandbacks", "backOnTime", "onTime")] == [1, 0, 0, 0]
+    assert (total["unconfirmedHandbacks"], total["lateHandbacks"]) == (1, 0)
+    # With the guard it is silent, and so in no share.
+    assert total["backOnTime"] == total["onTime"] == (None if guarded else 0)
     [row] = csv.DictReader(io.StringIO(rig.run("report desk -o csv").stdout))
     assert row["unconfirmedHandbacks"] == "1"
-    assert "NOT CONFIRMED" in rig.run("report desk").stdout
+    assert ("SILENT" if guarded else "NOT CONFIRMED") in rig.run("report desk").stdout
 
     lab.call(lab.host.recover)
     lab.until(45)
