@@ -274,7 +274,7 @@ async def test_a_dead_host_is_replaced_by_editing_its_entry_and_deleting_its_mem
     await rig.client.delete(SCHEDULED_MACHINES, Key("default", "a"), uid=members(rig)["a"]["metadata"]["uid"])
     await asyncio.sleep(120)
     assert (lent(rig), rig.status["ready"], rig.probe.machines["b"]) == ({"a": 9, "b": 2}, 2, running)
-    assert (await totals(rig))["lab"].missed_starts == 1
+    assert (await totals(rig))["lab"].late_starts == 1
 
 
 @pytest.mark.contract("D11")
