@@ -143,7 +143,7 @@ export function standing(owned, view) {
   if (owned.inDoubt && !server.lent) return { tone: "late", ...told("NotConfirmed", view), urgency: 0 };
   if (server.back) {
     const former = hasProblem(server, "NotConfirmed") ? " An earlier return, from another address, is not confirmed." : "";
-    const missed = hasProblem(server, "StartMissed") ? "It did not join the cluster last time. " : "";
+    const missed = hasProblem(server, "StartMissed") ? "It did not join the cluster last time, or left it early. " : "";
     const note = receipt(server, view) + missed + nextLending(owned, view) + former;
     return { tone: "up", title: "Yours", note, urgency: 2 };
   }
