@@ -105,7 +105,8 @@ def _definition() -> Json:
         "versions": [version],
     }
     definition = _object(CRDS, Key("", CONTROL_PLANES.qualified), _SHARED, spec=spec)
-    definition["metadata"]["labels"] = {CLUSTERS.api_version: CONTROL_PLANES.version}
+    # `clusterctl move` sees only the kinds whose definitions have its label.
+    definition["metadata"]["labels"] = {CLUSTERS.api_version: CONTROL_PLANES.version, names.LABEL_CLUSTERCTL: ""}
     return definition
 
 

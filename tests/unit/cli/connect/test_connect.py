@@ -34,6 +34,10 @@ def stored_kubeconfig(objects):
     return yaml.safe_load(base64.b64decode(objects["lab-kubeconfig"]["data"]["value"]))
 
 
+def test_clusterctl_moves_the_stand_in_for_the_control_plane(rig):
+    assert "clusterctl.cluster.x-k8s.io" in printed(rig)["CustomResourceDefinition"]["metadata"]["labels"]
+
+
 def test_it_stores_one_certificate_without_files_other_users_or_the_key_of_the_ca(rig, use, tmp_path):
     user = certificate_user()
     (tmp_path / "admin.key").write_bytes(base64.b64decode(user["client-key-data"]))
