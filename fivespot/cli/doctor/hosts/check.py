@@ -11,6 +11,7 @@ from fivespot.views.wording import count
 
 from .clean_up import check_clean_ups, check_pools
 from .host import Host
+from .mix_ups import check_mix_ups
 from .nodes import check_nodes
 from .reserve import note_short_reserves
 
@@ -25,6 +26,7 @@ async def check_hosts(installation: Installation, result: CheckResult) -> None:
     if not hosts:
         return
     check_clean_ups(hosts, result)
+    check_mix_ups(hosts, result)
     refused = []
     for subject, check in {"pools": check_pools, "Nodes": check_nodes}.items():
         try:

@@ -83,6 +83,27 @@ def test_a_host_with_the_address_or_the_name_of_a_permanent_node_is_an_error(rig
 
 
 @pytest.mark.parametrize(
+    ("node", "mixed_up"),
+    [
+        ("lab-1", True),
+        ("lab-1.example.com", True),
+        ("ws-c", True),
+        ("lab-2", False),
+        ("former-name", False),
+        ("not-listed", False),
+        ("192.0.2.2", False),
+    ],
+)
+def test_a_host_whose_node_has_the_name_of_another_server_is_an_error(rig, node, mixed_up):
+    lend(rig, "lab-1", {"address": "192.0.2.1"})
+    lend(rig, "lab-2", {"address": "192.0.2.2"})
+    lend(rig, "former-name", {"address": "192.0.2.2"})
+    lend(rig, "lab-3", {"address": "WS-C.example.com"})
+    rig.api.patch_status(names.API_VERSION, names.KIND, "lab-2", rig.namespace, {"nodeRef": {"name": node}})
+    assert check(rig) == ([("error", "WrongServer")] if mixed_up else [])
+
+
+@pytest.mark.parametrize(
     ("hosts", "handback", "noted"),
     [(20, {}, False), (21, {}, True), (21, {"reserve": "3m"}, False), (21, GUARD, False)],
 )
