@@ -18,6 +18,7 @@ show_status() {
         echo "Lent, with no end set."
     fi
     show_memory_limit
+    recall ended || echo "To take the server back now, run: sudo $COMMAND_LINK take-back"
     ask_systemd --quiet is-active fivespot-guard.service ||
         echo "The guard is not running, and will stop nothing. As root: systemctl start fivespot-guard"
     return 1
@@ -72,12 +73,15 @@ show_leftovers() {
     elif has_join_files && ! is_root; then
         echo "The provider's reset may not have come yet. To find out, run: sudo $COMMAND_LINK status"
     elif recall network-left; then
-        echo "A part of the cluster's network may stay until the next boot. To see why: journalctl -u fivespot-guard"
+        echo "A part of the cluster's network may stay until the next boot. As root, to see why: journalctl -u fivespot-guard"
     fi
 }
 
 take_back() {
     need_root
+    # Shortly before an opening, "Yours" alone would promise too much.
+    echo "A take-back ends only a lending that has begun. The server joins again when the next window opens."
+    echo "To keep it for longer, take it back on the owners' web page, or ask the operator to reclaim it."
     if load_lending; then
         mkdir -p "$RUN_DIR"
         remember taken-back "$window"

@@ -25,6 +25,23 @@ def test_anybody_can_ask_until_when_the_server_is_lent_and_only_root_can_change_
     assert server.processes.keys() == cluster
 
 
+def test_status_names_a_command_that_takes_the_server_back(server: Server) -> None:
+    server.lend()
+    program, command = server.command("status").output.partition("sudo ")[2].split()
+    assert program.endswith("/usr/local/bin/fivespot-host")
+    assert server.command(command).code == 0
+    assert not server.processes
+
+
+def test_a_take_back_by_day_says_more_than_status_because_the_server_still_joins(server: Server) -> None:
+    server.lend()
+    server.command("take-back")
+    server.reset()
+    warning = server.command("take-back").output.replace(server.command("status").output, "")
+    assert "reclaim" in warning
+    server.lend(lending="c3", window=EVENING + 24 * HOUR)
+
+
 @pytest.mark.parametrize("guard_runs", [True, False])
 def test_take_back_needs_neither_the_network_nor_the_service(server: Server, guard_runs: bool) -> None:
     server.lend()
@@ -129,8 +146,12 @@ def test_the_owners_page_shows_what_status_prints(server: Server) -> None:
     page = "guides/your-server.md"
     server.lend(EVENING + 12 * HOUR - 30)
     server.write("sys/fs/cgroup/kubepods.slice/memory.max", f"{MEMORY - 2 * GIB}\n")
-    # The stand-in for systemctl prints an empty line even when it is quiet.
-    replay_section(page, "The guard", lambda line: server.command(line.removeprefix("fivespot-host ")).output.rstrip())
+
+    def run(line: str) -> str:
+        # The stand-in for systemctl prints an empty line even when it is quiet.
+        return server.command(line.removeprefix("fivespot-host ")).output.replace(str(server.root), "").rstrip()
+
+    replay_section(page, "The guard", run)
     server.command("take-back")
     server.reset()
     compare_text(page, "After a take-back and the reset", server.command("status").output)
