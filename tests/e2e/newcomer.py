@@ -8,7 +8,7 @@ from datetime import UTC, datetime, timedelta
 from zoneinfo import ZoneInfo
 
 from e2e.real_hosts import logs_kept, until
-from harness import FLEET_ACCOUNT, SYSTEM_NAMESPACE, ManagerProcess
+from harness import FLEET_ACCOUNT, MANIFESTS, SYSTEM_NAMESPACE, ManagerProcess
 from support.doc_pages import Walkthrough, manifests_of, read_page
 from support.transcript import DOCS, shell, shell_environment
 from testhosts import HostCluster
@@ -17,6 +17,7 @@ from testhosts.programs import IMAGE
 GUIDE = DOCS / "guides/existing-cluster.md"
 RECIPE = DOCS / "guides/other-distributions.md"
 NAMESPACE = "lending"
+CLUSTER_API_USER = "cluster-api"
 INDENT = "\n" + 14 * " "
 KUBELET_FLAGS = f"{INDENT}kubeletExtraArgs:"
 SCHEDULE = ("spotschedules.5spot.finos.org/v1alpha1", "TimeBasedSpotSchedule", "nights", NAMESPACE)
@@ -40,6 +41,8 @@ class Newcomer:
         self.cluster, self.api, self.home, self.host = cluster, cluster.plane.api, home, cluster.hosts[0]
         self.environment = shell_environment(home, cluster.plane.binaries.kubectl, cluster.admin_conf)
         shutil.copy(cluster.ssh_key, home / "lab-key")
+        shutil.copytree(MANIFESTS / "users", home / "manifests/users")
+        cluster.plane.user_kubeconfig(home / "cluster-api.conf", CLUSTER_API_USER)
         self.name = self.host.name
         self._zone = zone_with_office_hours()
 

@@ -6,9 +6,10 @@ import re
 import pytest
 import yaml
 
-from controlplane import select
-from e2e.newcomer import block_with, newcomer
+from controlplane import select, tally
+from e2e.newcomer import CLUSTER_API_USER, block_with, newcomer
 from e2e.real_hosts import until
+from harness import MANIFESTS
 from support.transcript import DOCS
 from testhosts.tenants import JOB, list_processes, stubborn_pods
 
@@ -47,6 +48,17 @@ def label_the_host(user):
     user.run(f"kubectl patch sms/lab --type=merge -p '{json.dumps({'spec': {'hosts': hosts}})}'")
 
 
+def assert_the_small_role_was_enough(user):
+    requests = select(user.cluster.plane.audit(), user=CLUSTER_API_USER)
+    assert select(requests, resource="pods", subresource="eviction")
+    assert tally(select(requests, code=403)) == {}
+
+
+def names_of_all_objects(user):
+    kinds = ",".join(user.run("kubectl api-resources --verbs=list -o name").split())
+    return user.run(f"kubectl get {kinds} --all-namespaces -o name 2>/dev/null").split()
+
+
 def test_the_guide_lends_a_server_twice_and_its_undoing_spares_the_other_node(tmp_path):
     with newcomer(tmp_path, hosts=2) as user:
         lent, own = user.cluster.hosts
@@ -80,11 +92,14 @@ def test_the_guide_lends_a_server_twice_and_its_undoing_spares_the_other_node(tm
             user.wait_until_closed()
             label_the_host(user)
 
+        assert_the_small_role_was_enough(user)
+        # The test's cluster was installed from these manifests, which the chart of a release repeats.
+        user.run(f"mkdir dist; kubectl kustomize {MANIFESTS} >dist/install.yaml")
         user.follow("8.")
         lent.run("fivespot-host uninstall")
         assert own_node() == before
-        left = user.run("kubectl get crd,clusterrole,clusterrolebinding,secret,remotecluster,cluster -o name")
-        assert not re.search("existing|/prod", left)
+        ours = re.compile("5spot|fivespot|existing|scheduled(machine|capacit)|/(prod|lending|lab)")
+        assert [name for name in names_of_all_objects(user) if ours.search(name) and not name.startswith("event")] == []
 
 
 def test_a_server_that_was_joined_by_hand_is_lent_twice_and_keeps_no_container(tmp_path):

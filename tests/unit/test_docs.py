@@ -142,6 +142,14 @@ def test_every_test_that_a_page_names_exists() -> None:
 # YAML ------------------------------------------------------------------------------------------------------------
 
 
+def test_no_job_of_the_manual_spends_a_retry_on_a_drain() -> None:
+    jobs = [(block, document) for block, document in documents() if document.get("kind") == "Job"]
+    assert jobs
+    for block, job in jobs:
+        rules = job["spec"].get("podFailurePolicy", {}).get("rules", [])
+        assert {"action": "Ignore", "onPodConditions": [{"type": "DisruptionTarget"}]} in rules, block
+
+
 def test_the_pages_hold_machines_and_schedules() -> None:
     kinds = [document["kind"] for _, document in documents()]
     assert {"ScheduledMachine", *SCHEDULES.values()} <= set(kinds)

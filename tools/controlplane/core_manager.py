@@ -72,7 +72,8 @@ class CoreManager:
             self._command(),
             log=folder / f"{component.name}.log",
             watchdog=watchdog,
-            env={WEBHOOK_HOST: "127.0.0.1"},
+            # As in its Deployment. It then looks for that Pod in each workload cluster, which needs a right there.
+            env={WEBHOOK_HOST: "127.0.0.1", "POD_NAMESPACE": "capi", "POD_NAME": component.name, "POD_UID": "none"},
         )
 
     # -- what it installs ----------------------------------------------------------------------------------------

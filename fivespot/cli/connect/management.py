@@ -25,8 +25,8 @@ async def require_providers(session: Session) -> Resource:
     if clusters is None or remote_clusters is None:
         missing = "Cluster API" if clusters is None else "k0smotron"
         raise ConfigError(
-            f"{missing} is not installed in {session.connection.server}; run: "
-            "clusterctl init --infrastructure k0sproject-k0smotron --wait-providers"
+            f"{missing} is not installed in {session.connection.server}; run clusterctl init with the versions in "
+            "step 1 of docs/guides/existing-cluster.md"
         )
     if clusters.version == "v1beta1":
         raise ConfigError("connect needs Cluster API 1.11 or newer; to upgrade, begin with: clusterctl upgrade plan")

@@ -24,7 +24,7 @@ from .endpoint import Endpoint, parse_endpoint
 _GIVE_ENDPOINT: Final = "pass --endpoint HOST:PORT with an address that the API server's certificate names"
 _NEEDED_RIGHTS: Final = (
     *((verb, NODES, "", "") for verb in ("list", "watch", "patch", "update", "delete")),
-    ("list", PODS, "", ""),
+    *((verb, PODS, "", "") for verb in ("get", "list")),
     ("create", PODS, "", "eviction"),
     ("get", DAEMON_SETS, "", ""),
     ("create", SECRETS, "kube-system", ""),
@@ -59,7 +59,7 @@ async def check_user(session: Session) -> str:
     for verb, resource, namespace, subresource in _NEEDED_RIGHTS:
         if not await may(session.client, verb, resource, namespace, subresource):
             what = "/".join(filter(None, (resource.plural, subresource)))
-            remedy = f"bind that user to the role cluster-admin, or {USE_ADMIN_CONF}"
+            remedy = f"give that user the roles in manifests/users/cluster-api.yaml, or {USE_ADMIN_CONF}"
             raise ConfigError(f"user {user} may not {verb} {what}, as Cluster API has to; {remedy}")
     return user
 
