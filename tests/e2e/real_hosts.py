@@ -29,6 +29,18 @@ def history(api, plural, since):
     return [event["object"] for event in events]
 
 
+def bind_claim(api, claim, volume):
+    """The control plane runs no controller that binds volumes."""
+    reference = {field: claim["metadata"][field] for field in ("namespace", "name", "uid")}
+    api.patch("v1", "PersistentVolume", volume, None, {"spec": {"claimRef": reference}})
+    api.patch_status("v1", "PersistentVolume", volume, None, {"phase": "Bound"})
+    of_claim = ("v1", "PersistentVolumeClaim", reference["name"], reference["namespace"])
+    completed = {"annotations": {"pv.kubernetes.io/bind-completed": "yes"}}
+    api.patch(*of_claim, {"metadata": completed, "spec": {"volumeName": volume}})
+    # Without a capacity, the kubelet would try to expand the volume.
+    api.patch_status(*of_claim, {"phase": "Bound", "capacity": claim["spec"]["resources"]["requests"]})
+
+
 def processes(host):
     """The programs that run on the host; `sleep` is that of Pods."""
     return set(host.run("busybox ps -o comm").split())
