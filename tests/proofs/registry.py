@@ -30,6 +30,7 @@ from .comparison.proof import comparison
 from .controller_runtime import controller_runtime
 from .freezes import freezes
 from .fuzz.proof import fuzz
+from .guest.desk import desk
 from .guest.docker import docker
 from .guest.proof import guest
 from .hosts import hosts
@@ -208,6 +209,14 @@ PROOFS = (
         "owner and their container reach a LoadBalancer address, and their ports, rules, routes and bridges are as "
         "before.",
         docker,
+        1200.0,
+    ),
+    Proof(
+        "desk",
+        "A Debian workstation that is prepared as the manual says does not suspend, runs a Job on a disk that is 88% "
+        "full, leaves its owner 90% of a processor, keeps its deadline, is taken back by an owner without other "
+        "rights, and boots quietly by day. Another computer at its address does not join.",
+        desk,
         1200.0,
     ),
     OLDEST,

@@ -68,7 +68,7 @@ _LONG_TESTS: Final[Stage] = (
     ),
 )
 # Emulation takes a whole core for each guest, and its first night has to keep a deadline in real time.
-_IN_THE_GUEST: Final[Stage] = ((Step("prove", "guest"), Step("prove", "docker")),)
+_IN_THE_GUEST: Final[Stage] = ((Step("prove", "guest"), Step("prove", "docker"), Step("prove", "desk")),)
 # These measure hosts that are nearly idle.
 _ON_TEST_HOSTS: Final[Stage] = (
     (Step("bench", "guard", "--minutes 3"),),

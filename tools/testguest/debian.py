@@ -29,6 +29,7 @@ _PACKAGES = (
     "procps",
     "python3",
     "runc",
+    "sudo",
     "systemd-sysv",
 )
 

@@ -43,9 +43,8 @@ def set_up(server: Server) -> Reading:
 
 
 def lend(lender: Lender, server: Server, before: Reading) -> list[str]:
-    """Lend the server until its Pods run, and return what was measured."""
+    """Open the schedule, wait until the server's Pods run, and return what was measured."""
     began = time.time()
-    lender.apply_guide(server.guest.ssh_port)
     lender.open_until(int(began + HOUR))
     joined = lender.until(lambda: lender.status.ready and lender.status.node, "the guest has joined")
     lender.start_tenants()

@@ -13,6 +13,7 @@ import yaml
 
 from controlplane import select
 from e2e.newcomer import GUIDE, zone_with_office_hours
+from e2e.real_hosts import bind_claim
 from fivespot.api import names
 from fivespot.lending.status import Status
 from harness import FLEET_ACCOUNT, SYSTEM_NAMESPACE, ManagerProcess
@@ -28,11 +29,7 @@ DRAIN = 20
 """Seconds, instead of the default of five minutes."""
 
 _SCHEDULE = ("spotschedules.5spot.finos.org/v1alpha1", "TimeBasedSpotSchedule", "nights", NAMESPACE)
-_KUBELET_DEFAULTS = {
-    "apiVersion": "kubelet.config.k8s.io/v1beta1",
-    "kind": "KubeletConfiguration",
-    "cgroupDriver": "systemd",
-}
+_KUBELET_DEFAULTS = {"apiVersion": "kubelet.config.k8s.io/v1beta1", "kind": "KubeletConfiguration"}
 _FLEET = ("--controllers=scheduledcapacity,scheduledmachineset", "--require-admission-policy")
 PATIENCE = 900
 
@@ -48,15 +45,19 @@ class Lender:
         stored = self.api.find(names.API_VERSION, names.KIND, HOST, NAMESPACE)
         return Status((stored or {}).get("status", {}))
 
-    def apply_guide(self, ssh_port: int) -> None:
-        """Apply the guide's schedule, set and Job. The schedule stays closed until :meth:`open_until`."""
+    def apply_guide(self, ssh_port: int, lab: str | None = None) -> None:
+        """Apply the guide's schedule, set and Job. The schedule stays closed until :meth:`open_until`.
+
+        :param lab: the text of another ``lab.yaml``.
+        """
         own_values = {
             "address: 192.0.2.41": f"address: 127.0.0.1, port: {ssh_port}",
             "Europe/Berlin": zone_with_office_hours(),
             "gracefulShutdownTimeout: 0s": f"gracefulShutdownTimeout: 0s\n      nodeDrainTimeout: {DRAIN}s",
             "busybox:1.37": IMAGE,
         }
-        manifests = "\n---\n".join([read_page(GUIDE, "4.").files["lab.yaml"], read_page(GUIDE, "5.").files["job.yaml"]])
+        files = read_page(GUIDE).files
+        manifests = "\n---\n".join([lab or files["lab.yaml"], files["job.yaml"]])
         for written, own in own_values.items():
             assert written in manifests, f"{GUIDE.name} does not say {written!r} any more"
             manifests = manifests.replace(written, own)
@@ -81,7 +82,7 @@ class Lender:
         for manifest in yaml.safe_load_all(manifests):
             created = self.api.create(manifest)
             if created["kind"] == "PersistentVolumeClaim":
-                self._bind(created)
+                bind_claim(self.api, created, created["spec"]["volumeName"])
 
     def allocatable_mib(self) -> int:
         """Return the memory that the Node offers to Pods."""
@@ -102,20 +103,10 @@ class Lender:
     def copy_logs(self, folder: Path) -> None:
         (self.cluster.plane.copy_logs(folder) / "manager.log").write_bytes(self.manager.log.read_bytes())
 
-    def _bind(self, claim: dict) -> None:
-        """The control plane runs no controller that binds volumes."""
-        volume, name = claim["spec"]["volumeName"], claim["metadata"]["name"]
-        reference = {"namespace": NAMESPACE, "name": name, "uid": claim["metadata"]["uid"]}
-        self.api.patch("v1", "PersistentVolume", volume, None, {"spec": {"claimRef": reference}})
-        self.api.patch_status("v1", "PersistentVolume", volume, None, {"phase": "Bound"})
-        # Without a capacity, the kubelet would try to expand the volume.
-        bound = {"phase": "Bound", "capacity": claim["spec"]["resources"]["requests"]}
-        self.api.patch_status("v1", "PersistentVolumeClaim", name, NAMESPACE, bound)
 
-
-def use_kubelet_defaults(cluster: HostCluster) -> None:
+def use_kubelet_defaults(cluster: HostCluster, cgroup_driver: str = "systemd") -> None:
     """Give the kubelets that join from now on the defaults of kubeadm, instead of the settings of the test hosts."""
-    settings = {"data": {"kubelet": yaml.safe_dump(_KUBELET_DEFAULTS)}}
+    settings = {"data": {"kubelet": yaml.safe_dump({**_KUBELET_DEFAULTS, "cgroupDriver": cgroup_driver})}}
     cluster.plane.api.patch("v1", "ConfigMap", "kubelet-config", "kube-system", settings)
 
 

@@ -77,10 +77,11 @@ class Server:
             reading = Reading(**json.loads(self.run(f"sleep 4; {_PROBE}")))
         return reading
 
-    def start_owners_program(self, name: str, work: str) -> int:
+    def start_owners_program(self, name: str, work: str, in_slice: str = "system.slice") -> int:
         """Run ``work`` with these arguments as the owner, with no protection from the kernel's choice of a victim."""
         unit = f"owner-{name}.service"
-        self.run(f"systemd-run --unit={unit} --uid=owner --service-type=exec /usr/local/bin/work {work}")
+        options = f"--unit={unit} --slice={in_slice} --uid=owner --service-type=exec"
+        self.run(f"systemd-run {options} /usr/local/bin/work {work}")
         pid = int(self.run(f"systemctl show --value --property=MainPID {unit}"))
         assert pid, f"the owner's `work {work}` has ended at once"
         self.owners_processes.add(pid)

@@ -21,7 +21,6 @@ kind: PersistentVolumeClaim
 metadata:
   name: results
   namespace: $namespace
-  annotations: {pv.kubernetes.io/bind-completed: "yes"}
 spec:
   accessModes: [ReadWriteOnce]
   resources: {requests: {storage: 1Gi}}

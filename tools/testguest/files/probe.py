@@ -62,7 +62,7 @@ def reading() -> dict[str, object]:
         "scope_processes": len(members([SERVICES / "pod-child.scope"])),
         "shims": names["containerd-shim"],
         "kubelets": names["kubelet"],
-        "owners_processes": sorted(members(SERVICES.glob("owner-*.service"))),
+        "owners_processes": sorted(members(CGROUPS.glob("*.slice/owner-*.service"))),
         "pod_tmpfs": [
             path
             for _, path, kind, *_ in mounts

@@ -3,6 +3,7 @@
 //   work hold MIB    use this much memory
 //   work fork COUNT  start this many processes, and keep trying while that fails
 //   work map FILE    map an open file once a second, as a loader of data does
+//   work spin SECS   keep a processor busy, and end after this time
 #define _GNU_SOURCE
 #include <fcntl.h>
 #include <sched.h>
@@ -39,12 +40,19 @@ static void map(const char *path) {
     for (;; sleep(1)) munmap(mmap(NULL, PAGE, PROT_READ, MAP_SHARED, file, 0), PAGE);
 }
 
+// The guest's clock counts instructions. These cost the emulation nothing, so the clock does not fall behind.
+static void spin(long seconds) {
+    alarm(seconds);
+    for (;;) __asm__ volatile(".rept 12; nop; .endr");
+}
+
 int main(int count, char **words) {
     if (count != 3) return 2;
     alarm(LIFETIME);
     if (!strcmp(words[1], "hold")) hold(atol(words[2]) << 20);
     else if (!strcmp(words[1], "fork")) start_processes(atol(words[2]));
     else if (!strcmp(words[1], "map")) map(words[2]);
+    else if (!strcmp(words[1], "spin")) spin(atol(words[2]));
     else return 2;
     sleep(LIFETIME);
 }
