@@ -129,7 +129,7 @@ class Desk:
         _await_least_weight(self._server)
         leases = "/apis/coordination.k8s.io/v1/namespaces/kube-node-lease/leases"
         since = self._lender.api.request("GET", leases)["metadata"]["resourceVersion"]
-        busy = _keep_busy(self._server, _BUSY_SECONDS)
+        busy = _keep_busy(self._server, "busy", _BUSY_SECONDS)
         share = self._owners_share(seconds=45)
         self._run(
             f"systemctl stop owner-first; for pods in {_PODS}; do echo {_WEIGHT_OF_32_THREADS} >$pods/cpu.weight; done"
@@ -245,15 +245,15 @@ class Desk:
 def deadline_beside_a_busy_owner(server: Server, night: Night) -> list[str]:
     """A process needs the processor to die, and the Pods get hardly any of it."""
     _await_least_weight(server)
-    _keep_busy(server, HOUR)
+    _keep_busy(server, "busy-again", HOUR)
     return cases.cut_off(server, night)
 
 
-def _keep_busy(server: Server, seconds: int) -> int:
+def _keep_busy(server: Server, name: str, seconds: int) -> int:
     """Let two Pods and then the owner compete for the processor, and return the owner's process."""
     for pod in ("training", "greedy"):
         server.order(pod, f"spin {seconds}")
-    return server.start_owners_program("busy", f"spin {seconds}", "user.slice")
+    return server.start_owners_program(name, f"spin {seconds}", "user.slice")
 
 
 def _await_least_weight(server: Server) -> None:
