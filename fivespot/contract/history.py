@@ -166,7 +166,8 @@ class History(msgspec.Struct, gc=False, omit_defaults=True):
         """Return the totals by month in UTC, such as ``2027-01``, with the current period as it stands at ``now``."""
         found = {line[:7]: Totals.read(line) for line in self.months.splitlines()}
         if self.current is not None and self.current.ready_since is not None:
-            for month, seconds in seconds_by_month(self.current.ready_since, now.astimezone(UTC)):
+            until = self.known_until(now).astimezone(UTC)
+            for month, seconds in seconds_by_month(self.current.ready_since, until):
                 found[month] = found.get(month, Totals()).plus(Totals(seconds))
         if (detail := read_detail(self.detail)) is not None:
             detail.complete(found)
@@ -180,6 +181,11 @@ class History(msgspec.Struct, gc=False, omit_defaults=True):
                 if month >= month_of(self.since):
                     found[month] = found.get(month, Totals()).plus(more)
         return found
+
+    def known_until(self, now: datetime) -> datetime:
+        """Return until when a machine that was last reported ready counts as ready: not past an unreported change."""
+        windows = read_windows(self.windows)
+        return (windows and windows.unreported_change(now)) or now
 
     def lacks_windows(self, start: datetime) -> bool:
         """Whether the time from ``start`` on was partly recorded without ``windows``, as by releases up to 0.6.0."""

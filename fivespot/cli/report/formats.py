@@ -95,8 +95,11 @@ def hours_had(row: Row) -> str:
     totals = row.totals
     if totals.lacking or not totals.offered_seconds:
         return f"{totals.ready_seconds / 3600:,.1f} h ready"
-    had = share(timedelta(seconds=totals.ready_seconds), timedelta(seconds=totals.offered_seconds))
-    return f"{totals.ready_seconds / 3600:,.1f} h ready of {totals.offered_seconds / 3600:,.1f} h offered ({had})"
+    hours = f"{totals.ready_seconds / 3600:,.1f} h ready of {totals.offered_seconds / 3600:,.1f} h offered"
+    if totals.unmanaged_seconds:
+        # The hours offered lack that time, and the hours ready may not, so a share would flatter.
+        return f"{hours}, and {totals.unmanaged_seconds / 3600:,.1f} h without a manager"
+    return f"{hours} ({share(timedelta(seconds=totals.ready_seconds), timedelta(seconds=totals.offered_seconds))})"
 
 
 def faults(row: Row) -> str:
@@ -172,7 +175,7 @@ def _outage_note(report: Report) -> str:
     if (outage := report.longest_outage) is not None:
         start, end = (moment(report.zone, each.replace(second=0)) for each in (outage.start, outage.end))
         when = f"since {start}" if outage.end == report.now else f"from {start} to {end}"
-    return f"No manager reported {when}. OFFERED and the starts lack the windows of that time."
+    return f"No manager reported {when}. OFFERED and the starts lack that time."
 
 
 def _cells(row: Row, zone: Zone) -> dict[str, str]:

@@ -61,7 +61,11 @@ class Periods:
         ends = ((each, each.gone or later) for each, later in zip(past, following, strict=False))
         lent = [each.as_recorded(end) for each, end in ends]
         lent += detail.kept() if detail else ()
-        lent += [current.judged(max(now, history.updated))] if current else ()
+        if current is not None:
+            running = current.judged(max(now, history.updated))
+            if current.ready_since is not None:
+                running = running._replace(ready_until=history.known_until(max(now, history.updated)))
+            lent.append(running)
         activations = sum(each.activations for each in history.totals(now).values())
         since = past[0].wanted if past and len(past) + (current is not None) < activations else history.since
         # The detail knows more of a period than its line in the history does.

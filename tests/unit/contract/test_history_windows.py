@@ -61,3 +61,9 @@ def test_the_record_stays_small_and_loses_no_time_over_many_outages():
     stored = lived(*((hour, True, hour + 1) for hour in range(0, 3000, 3)))
     assert len(json.dumps(stored["windows"])) <= 1500
     assert hours_at(stored, 3000) == (1000, 2000)
+
+
+@pytest.mark.parametrize(("now", "ready"), [(5, 3), (70, 6)])
+def test_time_ready_does_not_run_on_past_a_close_that_no_manager_has_reported(now, ready):
+    facts = Facts(now=at(2), wanted=True, ready=True, exists=True, offered=True, next_change=at(8))
+    assert read_history(advance(None, facts)).totals(at(now))["2027-05"].ready_seconds == ready * 3600
