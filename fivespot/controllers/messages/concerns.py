@@ -58,7 +58,9 @@ def concerns_of(server: WatchedServer, health: Health, now: datetime, *, set_fai
     yield from (_doubt(server, handback) for handback in server.name.unconfirmed if not handback.silent)
     if server.deleting or server.status.decided_by in OUTRANK_SCHEDULE:
         return
-    if (obstacle := health.obstacle) is not None:
+    # A schedule without a verdict opens no window, so no start would ever be missed.
+    no_verdict = None if health.wanted else health.problem(Code.NO_VERDICT)
+    if (obstacle := health.obstacle or no_verdict) is not None:
         if _has_lasted(obstacle, _OBSTACLE_PATIENCE, now):
             yield Concern(
                 News.CANNOT_START, "launch", server.address, obstacle.message, obstacle.since, obstacle.reason

@@ -82,6 +82,8 @@ def _confirmations(evaluated: Evaluated) -> Iterator[Remedy]:
         server = server_of_handback(handback)
         if changed_host_id(handback, server_of(mapping_at(evaluated.body, "spec"))):
             check = f"no join under the new hostID tells anything about {server}, so look at that one"
+        elif handback.join_broke_off:
+            check = f"repair the join first, or the next one raises this again; then look with ps on {server}"
         elif handback.silent:
             check = f"this ends when {server} joins again; to end it without that, run fivespot-host status there"
         elif handback.reason == Reason.NO_RECEIPT:

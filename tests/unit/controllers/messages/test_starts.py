@@ -110,6 +110,21 @@ async def test_a_server_that_cannot_start_is_told_after_an_hour_unless_it_is_dis
         assert post.counts() == {"chat": 2}
 
 
+@pytest.mark.contract("G12")
+async def test_a_schedule_without_a_verdict_is_told_after_an_hour_and_ends_at_its_repair(tmp_path):
+    async with lab(tmp_path, failing=0, working=1) as (night, post, desk):
+        await night.until(18)
+        desk.of(SCHEDULES, "desk-0").edit(timezone="Europe/Berln")
+        await night.until(77)
+        assert post.counts() == {}
+        await night.until(95)
+        [message] = post.inboxes["chat"]
+        assert "Europe/Berln" in message.body
+        desk.of(SCHEDULES, "desk-0").edit(timezone="UTC")
+        await night.until(109)
+        assert post.counts() == {"chat": 2}
+
+
 async def spoil(night, window, how):
     """Let desk-0 go wrong in one window, and be as before once that is over."""
     opening, close = WINDOWS[window]
