@@ -58,8 +58,10 @@ def test_status_shows_the_times_of_an_announced_close(deadline, start):
 
 
 @pytest.mark.contract("A4")
-def test_without_a_deadline_an_announcement_changes_nothing():
-    assert judged(snapshot(closing(1), machine=ready_machine()))[1] == judged(snapshot(UP, machine=ready_machine()))[1]
+def test_without_a_deadline_an_announcement_is_only_recorded():
+    announced = judged(snapshot(closing(1), machine=ready_machine()))[1]
+    assert announced["history"]["windows"].pop("nextChange")
+    assert announced == judged(snapshot(UP, machine=ready_machine()))[1]
 
 
 @pytest.mark.contract("B11.2", "B11.4")
