@@ -213,7 +213,7 @@ def test_doctor_finds_what_makes_a_take_over_unsafe(
     reader.run("kubectl -n 5spot-system set env deployment/5spot-controller ENABLE_LEADER_ELECTION-")
     refused = shell("fivespot doctor --check takeover", reader.shell)
     assert refused.returncode == 1
-    [repair] = re.findall(r"\$ (.*)", refused.stdout)
+    [repair] = re.findall(r"\$ ((?:.*\\\n)*.*)", refused.stdout)
     reader.run(f"{repair} && fivespot doctor --check takeover")
 
     reader.run("kubectl apply -f manifests/admission/controller-binding.yaml")
