@@ -285,7 +285,8 @@ class _Rules:
         lives = len(self.lives)
         # B14.8, B18.3: a Machine that never comes up is a missed start, and no hand-back unless its removal is late.
         came_up = self.seen(ready)
-        never_up = [life for life in self.lives if not Spans.where(life.ready)]
+        # Not by its spans: a Machine may become ready in the very instant of its deletion.
+        never_up = [life for life in self.lives if not (life.ready and any(up for *_, up in life.ready.spans()))]
         removed_in_time = sum(not may_be_overdue & self.noticed([(life.created, life.gone)]) for life in never_up)
         late_starts = sum(life in came_up for life in self.seen(slow))
         most_handbacks = lives - removed_in_time + len(unserved & self.running) + len(late_again) + outlasted
