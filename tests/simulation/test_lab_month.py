@@ -154,6 +154,7 @@ def assert_each_fault_is_told_once(messages, faults):
 
 
 @pytest.mark.costly
+@pytest.mark.timeout(1800)
 def test_an_ordinary_month_of_a_guarded_lab(monkeypatch):
     month = LabMonth()
     report = play(month, monkeypatch)
@@ -167,6 +168,7 @@ def test_an_ordinary_month_of_a_guarded_lab(monkeypatch):
 
 
 @pytest.mark.costly
+@pytest.mark.timeout(1800)
 @pytest.mark.contract("B14.9", "B14.12", "B14.13", "G10", "G11", "G13")
 def test_an_eventful_month_of_a_guarded_lab(monkeypatch):
     month = EventfulMonth()
