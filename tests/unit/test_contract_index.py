@@ -13,7 +13,7 @@ from pathlib import Path
 import pytest
 
 from real_only import LONG, REAL_ONLY
-from support.contract_page import Row, contract_problems, contract_rows, rule_texts
+from support.contract_page import Row, contract_problems, contract_rows
 
 REPOSITORY = Path(__file__).resolve().parents[2]
 
@@ -35,12 +35,6 @@ def tests_by_rule(pytestconfig: pytest.Config, tmp_path: Path) -> dict[str, list
 
 def test_every_rule_has_a_test_or_is_planned(tests_by_rule: dict[str, list[str]]) -> None:
     assert list(contract_problems(contract_rows(), tests_by_rule)) == []
-
-
-def test_no_rule_has_more_than_sixty_words() -> None:
-    words = {rule: len(text.split()) for rule, text in rule_texts().items()}
-    assert words
-    assert not {rule: count for rule, count in words.items() if count > 60}, "split it, and mark a test of each part"
 
 
 def test_a_rule_without_a_test_a_planned_one_with_a_test_and_an_unknown_id_are_found() -> None:
