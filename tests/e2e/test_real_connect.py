@@ -11,8 +11,8 @@ pytestmark = [pytest.mark.server, pytest.mark.slow, pytest.mark.long, pytest.mar
 
 def test_cluster_api_reaches_the_other_cluster_and_a_renewal_cannot_redirect_it(tmp_path):
     with newcomer(tmp_path) as user, ControlPlane(controller_manager=False) as workload:
-        workload.user_kubeconfig(tmp_path / "admin.conf", "cluster-api")
-        connect = f"fivespot connect prod --workload-kubeconfig admin.conf --endpoint {workload.url}"
+        workload.user_kubeconfig(tmp_path / "other.conf", "cluster-api")
+        connect = f"fivespot connect prod --workload-kubeconfig other.conf --endpoint {workload.url}"
 
         def refusal(command):
             done = shell(command, user.environment)
@@ -20,13 +20,13 @@ def test_cluster_api_reaches_the_other_cluster_and_a_renewal_cannot_redirect_it(
             return done.stdout
 
         assert "nodes" in refusal(connect)
-        workload.kubectl("create", "clusterrolebinding", "capi", "--clusterrole=cluster-admin", "--user=cluster-api")
-        assert "clusterctl init" in refusal("fivespot connect prod --kubeconfig admin.conf")
+        workload.kubectl("apply", "-f", str(tmp_path / "manifests/users/cluster-api.yaml"))
+        assert "clusterctl init" in refusal("fivespot connect prod --kubeconfig other.conf")
         for part in ("shared", "secrets", "cluster"):
             user.run(f"{connect} --only {part} | kubectl apply --server-side -f -")
         user.wait_until_connected()
         assert user.findings() == []
 
         assert "--workload-kubeconfig" in refusal("fivespot connect prod")
-        workload.user_kubeconfig(tmp_path / "admin.conf", "cluster-api")
+        workload.user_kubeconfig(tmp_path / "other.conf", "cluster-api")
         user.run(f"{connect} | kubectl apply --server-side -f -")

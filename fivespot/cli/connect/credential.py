@@ -16,9 +16,12 @@ from fivespot.runtime import ConfigError
 from fivespot.runtime.client.connection import kubeconfig_files
 from fivespot.runtime.client.kubeconfig_context import KubeconfigContext, select_context
 
-USE_ADMIN_CONF: Final = (
-    "pass --workload-kubeconfig FILE with an administrator's client certificate, such as a copy of "
-    "/etc/kubernetes/admin.conf from a control plane node"
+USER_ROLES: Final = "manifests/users/cluster-api.yaml"
+MAKE_KUBECONFIG: Final = "kubeadm kubeconfig user --client-name=cluster-api"
+"""Prints, on a control plane node, a kubeconfig for the user that USER_ROLES names."""
+PASS_KUBECONFIG: Final = (
+    "pass --workload-kubeconfig FILE with a client certificate for Cluster API, which this command prints on a "
+    f"control plane node: {MAKE_KUBECONFIG}"
 )
 _CERTIFICATE: Final = re.compile(rb"-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----")
 
@@ -35,7 +38,7 @@ def read_context(flags: ClusterFlags) -> KubeconfigContext:
     """Read the context that the flags select. :raises ConfigError: there is none, or it cannot be used."""
     files = [path for path in kubeconfig_files(flags.kubeconfig, os.environ) if flags.kubeconfig or path.exists()]
     if not files:
-        raise ConfigError(f"there is no kubeconfig; {USE_ADMIN_CONF}")
+        raise ConfigError(f"there is no kubeconfig; {PASS_KUBECONFIG}")
     return select_context(files, flags.context)
 
 
@@ -45,10 +48,10 @@ def read_credential(context: KubeconfigContext) -> Credential:
     if not certificate or not key:
         raise ConfigError(
             f"{context.source} has no client certificate with its key. Cluster API runs no login plugin, and "
-            f"k0smotron drops a token; {USE_ADMIN_CONF}"
+            f"k0smotron drops a token; {PASS_KUBECONFIG}"
         )
     if context.user.get("as"):
-        raise ConfigError(f"{context.source} impersonates another user, which k0smotron does not do; {USE_ADMIN_CONF}")
+        raise ConfigError(f"{context.source} impersonates another user, which k0smotron does not do; {PASS_KUBECONFIG}")
     return Credential(certificate, key)
 
 

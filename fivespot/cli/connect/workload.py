@@ -18,7 +18,7 @@ from fivespot.runtime.client.kubeconfig_context import KubeconfigContext
 from fivespot.runtime.client.proxy import is_local
 from fivespot.runtime.resources import CONFIG_MAPS, DAEMON_SETS, NAMESPACES, NODES, PODS, SECRETS
 
-from .credential import USE_ADMIN_CONF, read_authority
+from .credential import PASS_KUBECONFIG, USER_ROLES, read_authority
 from .endpoint import Endpoint, parse_endpoint
 
 _GIVE_ENDPOINT: Final = "pass --endpoint HOST:PORT with an address that the API server's certificate names"
@@ -59,7 +59,7 @@ async def check_user(session: Session) -> str:
     for verb, resource, namespace, subresource in _NEEDED_RIGHTS:
         if not await may(session.client, verb, resource, namespace, subresource):
             what = "/".join(filter(None, (resource.plural, subresource)))
-            remedy = f"give that user the roles in manifests/users/cluster-api.yaml, or {USE_ADMIN_CONF}"
+            remedy = f"apply {USER_ROLES} in that cluster, with this user in its two bindings"
             raise ConfigError(f"user {user} may not {verb} {what}, as Cluster API has to; {remedy}")
     return user
 
@@ -73,7 +73,7 @@ async def read_workload(session: Session, context: KubeconfigContext, endpoint: 
     published = await _cluster_info(session)
     authority = read_authority(published) or read_authority(context.cluster)
     if not authority:
-        raise ConfigError(f"{context.source} has no certificate-authority; {USE_ADMIN_CONF}")
+        raise ConfigError(f"{context.source} has no certificate-authority; {PASS_KUBECONFIG}")
     stated = text_at(json.loads(await session.client.raw("GET", "/version")), "gitVersion")
     version = re.match(r"v\d+\.\d+\.\d+", stated)
     if version is None:

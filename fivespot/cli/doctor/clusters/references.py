@@ -16,7 +16,7 @@ from fivespot.runtime.objects import Exists
 from fivespot.views.checks.findings import CheckResult
 
 from .secrets import stored_endpoint
-from .used_cluster import APPLY, UsedCluster, compact
+from .used_cluster import APPLY, KUBECONFIG_FILE, UsedCluster, compact
 
 _CONTROL_PLANE_LABEL: Final = "cluster.x-k8s.io/control-plane"
 _EXTERNAL: Final = "externalManagedControlPlane"
@@ -79,7 +79,8 @@ def _lack(cluster: UsedCluster, field: str) -> str:
 def _add_stand_in(cluster: UsedCluster, field: str, resource: Resource, **fields: object) -> tuple[str, str]:
     """Return the advice and the command that create an object of the Cluster's name, and refer to it."""
     if cluster.is_from_connect:
-        return "Restore it, with that cluster's kubeconfig as ADMIN_CONF:", cluster.connect_again("cluster")
+        advice = f"Restore it, with any kubeconfig of that cluster as {KUBECONFIG_FILE}:"
+        return advice, cluster.connect_again("cluster")
     if cluster.body["apiVersion"] != CLUSTERS.api_version:
         return "Correct the reference. With Cluster API 1.11 or newer, fivespot connect prints a stand-in.", ""
     namespace, name = cluster.key

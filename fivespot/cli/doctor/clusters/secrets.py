@@ -9,6 +9,7 @@ from typing import Any, Final
 
 from fivespot.api import names
 from fivespot.cli.cluster.provider_accounts import provider_accounts
+from fivespot.cli.connect.credential import MAKE_KUBECONFIG, USER_ROLES
 from fivespot.cli.connect.endpoint import Endpoint, parse_endpoint
 from fivespot.cli.connect.objects import NO_CA_KEY
 from fivespot.lending.child_kinds import KUBEADM_CONFIG
@@ -20,7 +21,7 @@ from fivespot.runtime.objects import rfc3339
 from fivespot.runtime.resources import SECRETS
 from fivespot.views.checks.findings import CheckResult
 
-from .used_cluster import APPLY, UsedCluster
+from .used_cluster import APPLY, KUBECONFIG_FILE, UsedCluster
 
 _RENEW_AHEAD: Final = timedelta(days=30)
 _UNUSABLE_FIELDS: Final = ("exec", "auth-provider", "certificate-authority", "client-certificate", "client-key")
@@ -107,12 +108,13 @@ def _may_come_from_provider(cluster: UsedCluster) -> bool:
 
 def _store_kubeconfig(cluster: UsedCluster) -> tuple[str, str]:
     advice = (
-        "Store a kubeconfig of that cluster with a client certificate, such as kubeadm's admin.conf. Whoever may read "
-        f"Secrets in namespace {cluster.key.namespace} gets its rights. With that file as ADMIN_CONF:"
+        f"Store a kubeconfig with a client certificate, which '{MAKE_KUBECONFIG}' prints on a control plane node of "
+        f"that cluster. Its user needs the roles in {USER_ROLES}, and whoever may read Secrets in namespace "
+        f"{cluster.key.namespace} gets those rights. With that file as {KUBECONFIG_FILE}:"
     )
     if cluster.is_from_connect:
         return advice, cluster.connect_again("secrets")
-    return advice, _store(cluster, _secret_key(cluster, "kubeconfig"), "--from-file=value=ADMIN_CONF")
+    return advice, _store(cluster, _secret_key(cluster, "kubeconfig"), f"--from-file=value={KUBECONFIG_FILE}")
 
 
 def _store_authority(cluster: UsedCluster, key: Key, present: Object | None) -> tuple[str, str]:

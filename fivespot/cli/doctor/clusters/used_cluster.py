@@ -20,6 +20,8 @@ from fivespot.runtime import GroupKind, Key, Object, Resource
 from fivespot.runtime.objects import group_of
 
 APPLY: Final = "kubectl apply --server-side --force-conflicts -f -"
+KUBECONFIG_FILE: Final = "CLUSTER_API_CONF"
+"""Stands in a remedy for the file with the certificate of Cluster API's user."""
 
 
 @dataclass(frozen=True)
@@ -76,7 +78,7 @@ class UsedCluster:
 
         It never stores the reader's own kubeconfig by default, because the Cluster may be a tenant's.
         """
-        source = () if part == "shared" else ("-n", self.key.namespace, "--workload-kubeconfig", "ADMIN_CONF")
+        source = () if part == "shared" else ("-n", self.key.namespace, "--workload-kubeconfig", KUBECONFIG_FILE)
         return f"{shlex.join(['fivespot', 'connect', self.key.name, '--only', part, *source])} | {APPLY}"
 
 
