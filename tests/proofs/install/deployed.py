@@ -178,7 +178,7 @@ def _reclaim_by_agent(cluster: HostCluster, lent: LentHost) -> Facts:
 
 
 def _roll_back_without_guard(cluster: HostCluster, lent: LentHost) -> Facts:
-    """Take the steps of "Roll back" in docs/operate/install.md."""
+    """Take the steps of "Roll back" in docs/operate/upgrades.md."""
     _ready_pods(cluster, __version__)
     lent.await_guard("Lent until")
     before = lent.identities()
