@@ -14,7 +14,7 @@ from harness import FLEET_ACCOUNT, MANIFESTS, SYSTEM_NAMESPACE, ManagerProcess
 from support import eventually
 from support.capacities import CAPACITY, MAX_SIZE, MIN_SIZE, scaling
 from support.deployments import add_templates, machine_deployment
-from support.doc_pages import Step, Walkthrough
+from support.doc_pages import blocks_run_by
 from support.environment import POLL, Environment
 
 SHIPPED = ("--controllers=scheduledcapacity", "--require-admission-policy", "--enable-leader-election")
@@ -22,11 +22,10 @@ SHIPPED = ("--controllers=scheduledcapacity", "--require-admission-policy", "--e
 
 def run_from_page(environment: Environment, page: str, namespace: str, folder: Path) -> None:
     """Run the block of a page that names this file."""
-    marked = (MANIFESTS.parent / "docs" / page).read_text().partition("<!-- run by: tests/e2e/test_capacity.py -->")[2]
+    [block] = blocks_run_by(MANIFESTS.parent / "docs" / page, "tests/e2e/test_capacity.py")
     kubeconfig = environment.plane.kubeconfig(folder / "kubeconfig", namespace=namespace)
     path = f"{environment.plane.binaries.kubectl.parent}:{os.environ['PATH']}"
-    steps = [Step(0, marked.split("```")[1].removeprefix("sh"), None)]
-    Walkthrough({}, steps).run(folder, {"PATH": path, "HOME": str(folder), "KUBECONFIG": str(kubeconfig)}, 180)
+    block.run(folder, {"PATH": path, "HOME": str(folder), "KUBECONFIG": str(kubeconfig)}, 180)
 
 
 @pytest.mark.contract("E1", "E10")

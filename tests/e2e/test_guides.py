@@ -13,24 +13,22 @@ import pytest
 from fivespot.testing.clusterapi import SIMULATED
 from harness.manager import REPOSITORY
 from monitoring.table import all_metrics
-from support.doc_pages import manifests_of, read_page
+from support.doc_pages import blocks_run_by, manifests_of, read_page
 from support.environment import Environment
 from support.measurements import total
 from support.sandbox import shell_in, start_machine
-from support.transcript import replay
 
 DOCS = REPOSITORY / "docs"
 
 pytestmark = pytest.mark.together
 
 
-def sandbox(environment: Environment, *, machine: bool = True) -> str:
+def sandbox(environment: Environment) -> str:
     """Return a new namespace in the state in which ``./dev sandbox`` starts."""
     if environment.family is not SIMULATED:
         pytest.skip("the guides use kinds of Cluster API's contract v1beta2")
     namespace = environment.namespace("guide")
-    if machine:
-        start_machine(environment.plane, namespace)
+    start_machine(environment.plane, namespace)
     return namespace
 
 
@@ -63,10 +61,13 @@ def test_the_manager_exports_the_labels_that_the_table_of_metrics_states(environ
     environment.delete_namespace(namespace)
 
 
-def test_a_machine_is_put_on_a_schedule_and_taken_back(environment: Environment) -> None:
-    namespace = sandbox(environment, machine=False)
+@pytest.mark.parametrize("way", range(3), ids=["for maintenance", "in an emergency", "for good"])
+def test_a_running_machine_is_taken_back_by_hand(environment: Environment, way: int) -> None:
+    namespace = sandbox(environment)
+    block = blocks_run_by(DOCS / "guides/keep-a-server.md", "tests/e2e/test_guides.py")[way]
     with tempfile.TemporaryDirectory() as folder:
-        replay("guides/schedule-a-machine.md", shell_in(Path(folder), environment.plane, namespace))
+        block.run(Path(folder), shell_in(Path(folder), environment.plane, namespace), 200)
+    assert environment.plane.kubectl("get", "machines", "-n", namespace, "-o", "name") == ""
     environment.delete_namespace(namespace)
 
 

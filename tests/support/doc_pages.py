@@ -97,6 +97,16 @@ def read_page(page: Path, section: str = "") -> Walkthrough:
     return Walkthrough(files, steps)
 
 
+def blocks_run_by(page: Path, test: str) -> list[Walkthrough]:
+    """The blocks of ``sh`` on a page that name a test in a comment ``run by``."""
+    text = page.read_text()
+    return [
+        Walkthrough({}, [Step(text.count("\n", 0, fence.start()) + 1, fence[2], None)])
+        for fence in _FENCE.finditer(text)
+        if _line_above(fence) == f"<!-- run by: {test} -->"
+    ]
+
+
 def manifests_of(page: Path) -> list[dict[str, Any]]:
     """The Kubernetes objects in the YAML blocks of a page."""
     blocks = (fence[2] for fence in _FENCE.finditer(page.read_text()) if fence[1] == "yaml" and not _left_out(fence))
@@ -105,8 +115,11 @@ def manifests_of(page: Path) -> list[dict[str, Any]]:
 
 
 def _left_out(fence: re.Match[str]) -> bool:
-    above = fence.string[: fence.start()].rstrip().rpartition("\n")[2]
-    return above.startswith(("<!-- not run: ", "<!-- run by: "))
+    return _line_above(fence).startswith(("<!-- not run: ", "<!-- run by: "))
+
+
+def _line_above(fence: re.Match[str]) -> str:
+    return fence.string[: fence.start()].rstrip().rpartition("\n")[2]
 
 
 def _commands(body: str) -> Iterator[tuple[str, str]]:

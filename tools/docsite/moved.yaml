@@ -15,6 +15,7 @@ emergency-reclaim.md: operate/emergency-reclaim.md
 exchange-data.md: schedules/exchanges.md
 exchanges.md: schedules/exchanges.md
 gitops.md: operate/gitops.md
+guides/schedule-a-machine.md: guides/tutorial.md
 handback.md: guides/handback.md
 image.md: operate/install.md
 install.md: operate/install.md
@@ -43,7 +44,7 @@ runtime/guarantees.md: develop/guarantees.md
 runtime/operators.md: develop/operators.md
 runtime/tutorial.md: develop/write-a-controller.md
 runtime/webhooks.md: develop/webhooks.md
-schedule-a-machine.md: guides/schedule-a-machine.md
+schedule-a-machine.md: guides/tutorial.md
 scheduledcapacity.md: reference/scheduledcapacity.md
 scheduledmachine.md: reference/scheduledmachine.md
 scheduledmachineset.md: reference/scheduledmachineset.md

@@ -10,6 +10,7 @@ import pytest
 from click.testing import CliRunner
 
 from fivespot.cli.main import cli
+from support.transcript import compare_text
 from unit.cli.why.judgements import GRACE
 
 ROOT = Path(__file__).resolve().parents[3]
@@ -31,6 +32,10 @@ def test_the_page_on_timelines_shows_what_the_command_prints(tmp_path: Path, mon
     for command, printed in shown:
         result = CliRunner().invoke(cli, shlex.split(command), catch_exceptions=False)
         assert result.output == printed, command
+
+    (tmp_path / "nights.yaml").write_text(f"{schedule}  leadTime: 15m\n")
+    with_lead_time = CliRunner().invoke(cli, shlex.split(shown[0][0])).output.splitlines(keepends=True)
+    compare_text("guides/timeline.md", "With `leadTime: 15m`", "".join(with_lead_time[3:5]))
 
 
 def test_the_page_on_reasons_shows_what_the_command_prints() -> None:
