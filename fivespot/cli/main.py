@@ -122,7 +122,7 @@ _VERSION = f"fivespot {__version__} (tzdata {tzdata.IANA_VERSION})"
 @click.group(cls=_LazyGroup, context_settings={"help_option_names": ["-h", "--help"]})
 @click.version_option(__version__, message=_VERSION, help="Show the versions of fivespot and its time zone data.")
 def cli() -> None:
-    """Create and delete Cluster API machines on a schedule.
+    """Lend servers to a Kubernetes cluster on a schedule, and get them back on time.
 
     Shell completion: fivespot completion --help
     """

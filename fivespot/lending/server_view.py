@@ -219,7 +219,10 @@ class ServerView:
         return any(server.same_as(other) for server in self._servers)
 
     def _replaced(self, present: Iterable[tuple[Name, Server]]) -> Iterator[tuple[Name, Server]]:
-        """Yield the former names with their servers. Only two different ids part a name from one that it replaced."""
+        """Yield the ScheduledMachines that this one has replaced, with their servers.
+
+        One of them counts even after an edit of the address. It is left out only if the two differ in ``spec.hostID``.
+        """
         key, named = self._name.key, self._name.server
         candidates = set(self._name.former_names)
         for name, server in present:

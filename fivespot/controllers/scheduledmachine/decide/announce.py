@@ -52,7 +52,7 @@ def may_announce(snapshot: Snapshot, plan: Plan, machine: MachineView) -> bool:
     if cluster.paused or machine.paused or cluster.exists is Known.UNKNOWN:
         # B6.2. Cluster API would not pass it on either.
         return False
-    # Nothing drains a Machine that is orphaned, and nobody would raise a 0 again.
+    # An orphaned Machine keeps running, and no controller would be left to raise its label minutes-left from 0.
     return DropFinalizer not in map(type, plan.steps)
 
 
