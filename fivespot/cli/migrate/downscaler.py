@@ -90,7 +90,7 @@ def _convert(obj: Json, inherited: _Settings, dialect: Dialect) -> Conversion:
     elif dialect == "py":
         notes += [f"{PREFIX}{key} is converted on a Namespace only" for key in FORCED if own.pop(key, None)]
     if dropped := ", ".join(PREFIX + key for key in own if key not in _CONVERTED):
-        notes.append(f"left out, because fivespot does not scale workloads: {dropped}")
+        notes.append(f"left out, because a schedule scales no workloads: {dropped}")
     if _is_excluded(own, inherited, dialect):
         return Conversion(notes=(*notes, "is excluded from downscaling; keep it on machines without a schedule"))
     if not own.keys() & _CONVERTED or not {*inherited, *own} & _TIMES:

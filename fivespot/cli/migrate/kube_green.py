@@ -46,7 +46,7 @@ def convert(obj: Json) -> Conversion:
     week, notes = without_blips(latched(wake, sleep))
     converted = {"timezone": spec.get("timeZone") or "UTC", "windows": windows(week)}
     dropped = ", ".join(f"spec.{field}" for field in spec if field in _WORKLOAD_FIELDS)
-    notes += (f"left out, because fivespot does not scale workloads: {dropped}",) if dropped else ()
+    notes += (f"left out, because a schedule scales no workloads: {dropped}",) if dropped else ()
     return Conversion(schedule(*identity(obj), converted), notes=notes)
 
 
