@@ -154,4 +154,4 @@ def test_the_owners_page_shows_what_status_prints(server: Server) -> None:
     replay_section(page, "The guard", run)
     server.command("take-back")
     server.reset()
-    compare_text(page, "After a take-back and the reset", server.command("status").output)
+    compare_text(page, "After you have taken the server back", server.command("status").output)
