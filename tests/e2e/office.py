@@ -166,8 +166,15 @@ class Office:
 
 @contextmanager
 def office(home, mode="iptables", *, hosts=2, patience=180):
+    """The office of a newcomer whose managers run as processes."""
+    with newcomer(home, hosts) as user, office_of(user, mode, patience) as opened:
+        yield opened
+
+
+@contextmanager
+def office_of(user, mode="iptables", patience=180):
     """The cluster is connected as in the guide, and the last test host is its permanent node."""
-    with newcomer(home, hosts) as user, Lan(user.cluster.plane) as lan:
+    with Lan(user.cluster.plane) as lan:
         deploy_pod_network(user.cluster.plane, mode)
         opened = Office(user, lan, patience)
         opened.serve_wiki(user.cluster.hosts[-1])

@@ -5,6 +5,8 @@ from __future__ import annotations
 import base64
 import json
 import sys
+from collections.abc import Iterator
+from contextlib import contextmanager
 from datetime import UTC, datetime, timedelta
 from functools import partial
 from pathlib import Path
@@ -17,18 +19,19 @@ from harness.agent import AGENT_NAMESPACE
 from proofs.proof import REPORTS, Proof
 from release.chart import CHART
 from release.image import build, native_architecture
-from release.programs import HELM, ReleaseError, run
+from release.programs import ReleaseError, run
 from testhosts import KUBELET, NAMESPACE, HostCluster
 from testhosts.cluster import CLUSTER
 from testhosts.programs import unavailable
 
-from .cluster import Facts, Json, forbidden, source_of, steps
+from .cluster import Facts, forbidden, source_of, steps
+from .flannel_upgrade import upgrade_on_flannel
+from .helm_release import REPOSITORY, helm_upgrade, import_image, ready_pods
 from .lent_host import MACHINE, LentHost, until
 
 _WITHOUT_GUARD = "0.4.0"
-_PREVIOUS = "0.5.0"
-_COMMITS = {_WITHOUT_GUARD: "92c886a", _PREVIOUS: "7655106b"}
-_REPOSITORY = "localhost/fivespot"
+_PREVIOUS = "0.6.0"
+_COMMITS = {_WITHOUT_GUARD: "92c886a", _PREVIOUS: "0a4ee757"}
 _SERVER = f"https://{SERVICE_ADDRESS}:443"
 _ACCESS = "lending"
 """The name of the account with which the manager reaches the workload cluster, and of its kubeconfig's Secret."""
@@ -61,13 +64,21 @@ def _prove(scratch: Path) -> Facts:
         build(images / version, architecture=native_architecture(), context=source, revision=commit)
         charts[version] = source / "manifests" / "chart"
     build(images / __version__, architecture=native_architecture())
-    with HostCluster(2, installed=False, shared=[images]) as cluster:
+    with _hosts_with(images, connected=True) as cluster:
         for host in cluster.hosts:
             for version in (*_COMMITS, __version__):
-                archive = f"tar -c -C {cluster.on_host(images)}/{version}/oci ."
-                host.run(f"{archive} | ctr -n k8s.io images import --snapshotter native --base-name {_REPOSITORY} -")
+                import_image(cluster, host, images, version)
+        yield from _play(cluster, charts)
+    with _hosts_with(images, connected=False) as cluster:
+        yield from upgrade_on_flannel(cluster, scratch, images, _PREVIOUS, charts[_PREVIOUS])
+
+
+@contextmanager
+def _hosts_with(images: Path, *, connected: bool) -> Iterator[HostCluster]:
+    """Start two hosts in a cluster without fivespot. A failure gets the cluster's state and logs."""
+    with HostCluster(2, installed=False, connected=connected, shared=[images]) as cluster:
         try:
-            yield from _play(cluster, charts)
+            yield cluster
         except Exception as error:
             error.add_note(cluster.plane.kubectl("get", "pods,nodes,machines,events", "--all-namespaces", "-o=wide"))
             error.add_note(f"The logs are in {cluster.plane.copy_logs(REPORTS / 'deployed')}.")
@@ -101,14 +112,14 @@ def _install(cluster: HostCluster, lent: LentHost, chart: Path) -> Facts:
     _join_first_host(cluster)
     cluster.plane.kubectl("apply", "-f", str(MANIFESTS / "manager" / "namespace.yaml"))
     cluster.plane.kubectl("apply", "-f", str(MANIFESTS / "agent" / "namespace.yaml"))
-    image = {"repository": _REPOSITORY}
+    image = {"repository": REPOSITORY}
     manager = {
         "image": image,
         "nodeSelector": {"kubernetes.io/hostname": cluster.hosts[0].name},
         "workloadAccess": {"namespaces": [NAMESPACE], "servers": [_SERVER]},
     }
-    _helm_upgrade(cluster, SYSTEM_NAMESPACE, manager, chart)
-    _helm_upgrade(cluster, AGENT_NAMESPACE, {"image": image, "layout": "agent"}, chart)
+    helm_upgrade(cluster, SYSTEM_NAMESPACE, manager, chart)
+    helm_upgrade(cluster, AGENT_NAMESPACE, {"image": image, "layout": "agent"}, chart)
     admitted = datetime.now(UTC) + TAKES_EFFECT + timedelta(seconds=1)
     _grant_access(cluster)
     until(lambda: datetime.now(UTC) > admitted, what="the policy on access counts")
@@ -116,7 +127,7 @@ def _install(cluster: HostCluster, lent: LentHost, chart: Path) -> Facts:
     lent.lend()
     yield (
         f"{_WITHOUT_GUARD}, installed by Helm, lends a host",
-        f"{_ready_pods(cluster, _WITHOUT_GUARD)}, on kubelet {KUBELET}",
+        f"{ready_pods(cluster, _WITHOUT_GUARD)}, on kubelet {KUBELET}",
     )
 
 
@@ -125,8 +136,8 @@ def _change_release(cluster: HostCluster, lent: LentHost, version: str, chart: P
     before = lent.identities()
     is_rollback = chart == CHART and version != __version__
     for namespace in (SYSTEM_NAMESPACE, AGENT_NAMESPACE):
-        _helm_upgrade(cluster, namespace, {"image": {"tag": version if is_rollback else ""}}, chart)
-    pods = _ready_pods(cluster, version)
+        helm_upgrade(cluster, namespace, {"image": {"tag": version if is_rollback else ""}}, chart)
+    pods = ready_pods(cluster, version)
     lent.await_joined()
     assert lent.identities() == before
     return f"{pods}; the Machine, the Node and the job's process are the same"
@@ -149,7 +160,7 @@ def _change_release_in_guarded_night(cluster: HostCluster, lent: LentHost, versi
 def _turn_messages_on(cluster: HostCluster, chart: Path) -> None:
     destination = f"--from-literal=chat=json://127.0.0.1:{_WEBHOOK_PORT}"
     cluster.plane.kubectl("-n", SYSTEM_NAMESPACE, "create", "secret", "generic", _MESSAGES, destination)
-    _helm_upgrade(cluster, SYSTEM_NAMESPACE, {"messages": {"secret": _MESSAGES}, "contact": "Platform team"}, chart)
+    helm_upgrade(cluster, SYSTEM_NAMESPACE, {"messages": {"secret": _MESSAGES}, "contact": "Platform team"}, chart)
 
 
 def _send_test_message(cluster: HostCluster) -> Facts:
@@ -179,15 +190,15 @@ def _reclaim_by_agent(cluster: HostCluster, lent: LentHost) -> Facts:
 
 def _roll_back_without_guard(cluster: HostCluster, lent: LentHost) -> Facts:
     """Take the steps of "Roll back" in docs/operate/upgrades.md."""
-    _ready_pods(cluster, __version__)
+    ready_pods(cluster, __version__)
     lent.await_guard("Lent until")
     before = lent.identities()
     lent.set_guard(enabled=False)
     _fivespot(cluster, "unhook", "-A")
     image = {"tag": _WITHOUT_GUARD}
-    _helm_upgrade(cluster, SYSTEM_NAMESPACE, {"image": image, "messages": {"secret": ""}, "contact": ""})
-    _helm_upgrade(cluster, AGENT_NAMESPACE, {"image": image})
-    pods = _ready_pods(cluster, _WITHOUT_GUARD)
+    helm_upgrade(cluster, SYSTEM_NAMESPACE, {"image": image, "messages": {"secret": ""}, "contact": ""})
+    helm_upgrade(cluster, AGENT_NAMESPACE, {"image": image})
+    pods = ready_pods(cluster, _WITHOUT_GUARD)
     _fivespot(cluster, "unhook", "-A")
     lent.await_guard("no end set")
     lent.await_joined()
@@ -220,13 +231,6 @@ def _join_first_host(cluster: HostCluster) -> None:
     until(lambda: api.find("v1", "Node", host.name), what="the first host joins")
 
 
-def _helm_upgrade(cluster: HostCluster, namespace: str, changed_values: Json, chart: Path = CHART) -> None:
-    """Install or upgrade the release of a namespace, and wait for its Pods."""
-    env = {"KUBECONFIG": str(cluster.plane.admin_kubeconfig), "KUBECACHEDIR": str(cluster.plane.folder / "helm")}
-    options = ("--install", "--reuse-values", "--values=-", "--wait", "--timeout=5m", f"--namespace={namespace}")
-    run(HELM.find(), "upgrade", *options, "fivespot", chart, env=env, stdin=json.dumps(changed_values))
-
-
 def _fivespot(cluster: HostCluster, *arguments: str) -> None:
     run(sys.executable, "-m", "fivespot.cli", *arguments, f"--kubeconfig={cluster.plane.admin_kubeconfig}")
 
@@ -253,25 +257,11 @@ def _grant_access(cluster: HostCluster) -> None:
     )
 
 
-def _ready_pods(cluster: HostCluster, version: str) -> str:
-    """Wait until all of fivespot's Pods run a version and pass their probes. None may have been restarted."""
-    api = cluster.plane.api
-
-    def containers() -> list[Json] | None:
-        managers, agents = (api.list("v1", "Pod", namespace) for namespace in (SYSTEM_NAMESPACE, AGENT_NAMESPACE))
-        states = [pod["status"].get("containerStatuses", [{}])[0] for pod in (*managers, *agents)]
-        ready = all(state.get("ready") and state["image"] == f"{_REPOSITORY}:{version}" for state in states)
-        return states if ready and len(agents) == 1 else None
-
-    states = until(containers, what=f"all Pods run {version} and are ready")
-    assert not any(state["restartCount"] for state in states), states
-    return f"{len(states)} Pods pass their probes without a restart"
-
-
 DEPLOYED = Proof(
     "deployed",
     f"Running as Pods on a real kubelet, fivespot is upgraded from {_PREVIOUS} in the middle of a guarded night and "
-    f"from {_WITHOUT_GUARD}, and is rolled back to both. The lent host keeps its job, comes back, and joins again.",
+    f"from {_WITHOUT_GUARD}, and is rolled back to both. The lent host keeps its job, comes back, and joins again. "
+    f"On Flannel, Jobs also run in the night after an upgrade from {_PREVIOUS}.",
     steps(_prove, ("buildah",)),
     900.0,
 )

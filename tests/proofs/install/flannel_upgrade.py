@@ -1,0 +1,68 @@
+"""An upgrade with Helm in the middle of a guarded night on Flannel and kube-proxy, and the night after it."""
+
+from __future__ import annotations
+
+from pathlib import Path
+
+from e2e.newcomer import GUIDE, NAMESPACE, Newcomer
+from e2e.office import Office, office_of
+from fivespot import __version__
+from harness import MANIFESTS, SYSTEM_NAMESPACE
+from support.doc_pages import read_page
+from testhosts import HostCluster
+
+from .cluster import Facts
+from .helm_release import REPOSITORY, helm_upgrade, import_image, ready_pods
+from .lent_host import MACHINE
+
+
+def upgrade_on_flannel(cluster: HostCluster, scratch: Path, images: Path, previous: str, chart: Path) -> Facts:
+    """Lend the guide's server under the previous release, whose chart is given, and upgrade while its Jobs run."""
+    desk, permanent_node = cluster.hosts
+    for version in (previous, __version__):
+        import_image(cluster, permanent_node, images, version)
+    home = scratch / "home"
+    home.mkdir()
+    user = Newcomer(cluster, home)
+    user.follow("1.")
+    with office_of(user) as lab:
+        cluster.plane.kubectl("apply", "-f", str(MANIFESTS / "manager" / "namespace.yaml"))
+        helm_upgrade(cluster, SYSTEM_NAMESPACE, {"image": {"repository": REPOSITORY}}, chart)
+        ready_pods(cluster, previous, agents=0)
+        lab.lan.plug_in(desk)
+        lab.set_up_desk(desk)
+        _apply_the_guides_set(user)
+        lab.night()
+        yield f"{previous} lends a guarded host on Flannel", f"Jobs in {lab.pod_ranges[-1]} reach a Service"
+
+        before = _identities(lab)
+        helm_upgrade(cluster, SYSTEM_NAMESPACE, {})
+        pods = ready_pods(cluster, __version__, agents=0)
+        assert _identities(lab) == before
+        lab.morning()
+        assert user.condition("HostVacated")["status"] == "True"
+        yield f"Upgrade to {__version__} in that night", f"{pods}; the Jobs run on, and the host confirms its hand-back"
+
+        lab.night()
+        lab.morning()
+        lab.expect_owner_connected()
+        yield "The night after it", f"Jobs in {lab.pod_ranges[-1]} reach a Service, and by day the owner does"
+
+
+def _apply_the_guides_set(user: Newcomer) -> None:
+    """Take step 4 without `doctor`, which would warn of the older manager."""
+    files, (apply, _doctor) = read_page(GUIDE, "4.")
+    (user.home / "lab.yaml").write_text(user.adapted(files["lab.yaml"]))
+    user.run(apply.script)
+    user.run("kubectl wait sms/lab --for=condition=Ready --timeout=2m")
+
+
+def _identities(lab: Office) -> list[str]:
+    """Return the uids of the Machine and the Node, and the ids of the containers that run on it."""
+    name = lab.desk.name
+    pods = [pod for pod in lab.api.list("v1", "Pod", NAMESPACE) if pod["spec"].get("nodeName") == name]
+    containers = [state for pod in pods for state in pod["status"]["containerStatuses"]]
+    assert containers
+    assert all("running" in state["state"] for state in containers), containers
+    machine, node = lab.api.get(*MACHINE, name, NAMESPACE), lab.api.get("v1", "Node", name)
+    return [machine["metadata"]["uid"], node["metadata"]["uid"], *(state["containerID"] for state in containers)]
