@@ -24,6 +24,12 @@ REMOTE_FINALIZER: Final = "remotemachine.k0smotron.io/finalizer"
 
 _MACHINE_NAME_LABEL: Final = "k0smotron.io/machine-name"
 _NODE_LABELS_FLAG: Final = "node-labels"
+_NODE_DOMAIN: Final = "node.cluster.x-k8s.io"
+"""Cluster API copies labels of this domain and its subdomains. A kubelet refuses the others that it copies."""
+_TIME_LABELS: Final = frozenset({names.LABEL_STOP_AT, names.LABEL_MINUTES_LEFT, names.LABEL_UNTIL})
+"""They change while a machine runs, so a kubelet that registers again would bring back an old time."""
+_LONGEST_ARGUMENT: Final = 1024
+"""Cluster API refuses a KubeadmConfig with a longer value in ``kubeletExtraArgs``."""
 
 
 def _node_registration(spec: dict[str, Any]) -> Any:
@@ -91,15 +97,39 @@ def add_kata_file(kind: str, spec: dict[str, Any], owner: str) -> None:
     files[:] = [*kept, {"path": path, "permissions": "0644", **content}]
 
 
-def add_machine_name_label(api_version: str, spec: dict[str, Any], machine: str) -> None:
-    """Let the kubelet of a KubeadmConfig register with the label by which k0smotron finds the Node of a Machine.
+def registration_labels(
+    bootstrap_kind: str, infrastructure_kind: str, machine: str, template_labels: Mapping[str, str]
+) -> dict[str, str]:
+    """Return the labels with which the kubelet of a Machine is to register; none if the kind cannot pass them on.
 
-    Without it, k0smotron finds only a Node that has the Machine's name or the RemoteMachine's address.
+    A kubelet before 1.35 rejects Pods that select a label which it has not yet seen Cluster API add to its Node.
     """
+    if bootstrap_kind not in (KUBEADM_CONFIG, K0S_WORKER_CONFIG):
+        return {}
+    labels = {
+        key: value
+        for key, value in template_labels.items()
+        if f".{key.partition('/')[0]}".endswith(f".{_NODE_DOMAIN}") and key not in _TIME_LABELS
+    }
+    if (bootstrap_kind, infrastructure_kind) == (KUBEADM_CONFIG, REMOTE_MACHINE):
+        # Without it, k0smotron finds only a Node that has the Machine's name or the RemoteMachine's address.
+        return {_MACHINE_NAME_LABEL: machine, **labels}
+    return labels
+
+
+def add_node_labels(kind: str, api_version: str, spec: dict[str, Any], labels: Mapping[str, str]) -> None:
+    """Add the result of :func:`registration_labels` to the spec of a bootstrap object.
+
+    Kubelet and k0s merge repeated flags, and the last value of a key wins, so the spec's and an image's labels stay.
+    Keys and values are validated, so a shell finds nothing special in them.
+    """
+    if kind == K0S_WORKER_CONFIG:
+        _member(spec, "args", []).insert(0, "--labels=" + ",".join(f"{key}={value}" for key, value in labels.items()))
+        return
     registration = _node_registration(spec)
     if api_version.endswith("/v1beta1"):
         by_name = _member(registration, "kubeletExtraArgs", {})
-        by_name[_NODE_LABELS_FLAG] = _with_machine_name(by_name.get(_NODE_LABELS_FLAG), machine)
+        by_name[_NODE_LABELS_FLAG] = _with_labels(by_name.get(_NODE_LABELS_FLAG), labels)
         return
     arguments = _member(registration, "kubeletExtraArgs", [])
     # Cluster API refuses two arguments of one name.
@@ -107,15 +137,21 @@ def add_machine_name_label(api_version: str, spec: dict[str, Any], machine: str)
     if flag is None:
         flag = {"name": _NODE_LABELS_FLAG}
         arguments.append(flag)
-    flag["value"] = _with_machine_name(flag.get("value"), machine)
+    flag["value"] = _with_labels(flag.get("value"), labels)
 
 
-def _with_machine_name(labels: object, machine: str) -> object:
-    """Extend the value of ``--node-labels``, unless it has the label already or is of the wrong type."""
-    label = f"{_MACHINE_NAME_LABEL}={machine}"
-    if labels is None or labels == "":
-        return label
-    if not isinstance(labels, str) or f"{_MACHINE_NAME_LABEL}=" in labels:
-        return labels
-    # It comes first, because the kubelet's command line is split at a space in the other labels.
-    return f"{label},{labels}"
+def _with_labels(written: object, labels: Mapping[str, str]) -> object:
+    """Extend the value of ``--node-labels`` by the labels that it lacks, unless it is of the wrong type."""
+    if not isinstance(written, str | None):
+        return written
+    own = written.split(",") if written else []
+    present = {label.partition("=")[0].strip(" '\"") for label in own}
+    added: list[str] = []
+    for key, value in labels.items():
+        label = f"{key}={value}"
+        fits = len(",".join([*added, label, *own])) <= _LONGEST_ARGUMENT
+        # A label of the template that does not fit still reaches the Node through Cluster API.
+        if key not in present and (fits or key == _MACHINE_NAME_LABEL):
+            added.append(label)
+    # They come first, because the kubelet's command line is split at a space in the other labels.
+    return ",".join([*added, *own])

@@ -9,13 +9,7 @@ import msgspec
 
 from fivespot.api import duration_seconds, names
 from fivespot.contract.guard import time_label
-from fivespot.lending.child_kinds import (
-    KUBEADM_CONFIG,
-    REGISTER_TAINTS,
-    REMOTE_MACHINE,
-    add_kata_file,
-    add_machine_name_label,
-)
+from fivespot.lending.child_kinds import REGISTER_TAINTS, add_kata_file, add_node_labels, registration_labels
 from fivespot.lending.cluster_api import EXCLUDE_DRAIN, EXCLUDE_VOLUMES
 from fivespot.lending.guard_marks import GuardMark, guard_bootstrap
 from fivespot.lending.kinds import SCHEDULED_MACHINES
@@ -97,8 +91,9 @@ def _extend_bootstrap(built: dict[str, Any], body: Mapping[str, Any], *, kata: b
     if register is not None and "handback" in body["spec"] and _announces(body["spec"]["handback"]):
         # B17.4: until it has its labels, the Node would pass for an ordinary one with every job that waits.
         register(_editable_spec(built), [_UNINITIALIZED])
-    if kind == KUBEADM_CONFIG and body["spec"]["infrastructureSpec"]["kind"] == REMOTE_MACHINE:
-        add_machine_name_label(built["apiVersion"], _editable_spec(built), name)
+    infrastructure_kind = body["spec"]["infrastructureSpec"]["kind"]
+    if labels := registration_labels(kind, infrastructure_kind, name, _template_labels(body)):
+        add_node_labels(kind, built["apiVersion"], _editable_spec(built), labels)
     if kata:
         add_kata_file(kind, _editable_spec(built), name)
     if guard is not None:
@@ -147,8 +142,7 @@ def build_releasing_machine(
 
     :param with_bootstrap: refer to the bootstrap kind too, by which a provider may choose its clean-up.
     """
-    labels = (body["spec"].get("machineTemplate") or {}).get("labels") or {}
-    watched = {key: value for key, value in labels.items() if key == names.LABEL_WATCH_FILTER}
+    watched = {key: value for key, value in _template_labels(body).items() if key == names.LABEL_WATCH_FILTER}
     metadata = _metadata(body, {"labels": watched}, "none")
     metadata["annotations"] = {names.ANNOTATION_UID: body["metadata"]["uid"], names.ANNOTATION_RELEASING: leftover.kind}
     machine = _machine(body, version, metadata, {"apiVersion": leftover.api_version, "kind": leftover.kind})
@@ -211,6 +205,10 @@ def _machine(
 
 def _announces(handback: object) -> bool:
     return isinstance(handback, Mapping) and handback.get("announce") is True
+
+
+def _template_labels(body: Mapping[str, Any]) -> Mapping[str, str]:
+    return (body["spec"].get("machineTemplate") or {}).get("labels") or {}
 
 
 def _taints(body: Mapping[str, Any]) -> list[dict[str, str]]:

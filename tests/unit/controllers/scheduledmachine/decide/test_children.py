@@ -13,7 +13,7 @@ from hypothesis import strategies as st
 
 from fivespot.api import names
 from fivespot.controllers.scheduledmachine.decide.children import build_embedded, build_machine, drain_settings
-from fivespot.controllers.scheduledmachine.observe.spec import template_hash
+from fivespot.controllers.scheduledmachine.observe.spec import read_spec, template_hash
 from fivespot.lending.cluster_api import EXCLUDE_DRAIN, EXCLUDE_VOLUMES
 from support.machines import bootstrap, infrastructure, machine, taint
 
@@ -315,3 +315,60 @@ def test_a_kubeadm_node_of_k0smotron_registers_with_the_name_of_its_machine(vers
 def test_other_pairs_of_providers_get_no_label_with_the_machines_name(config, host):
     body = stored(bootstrapSpec=bootstrap(kind=config), infrastructureSpec=infrastructure(kind=host))
     assert build_embedded(body, "bootstrapSpec")["spec"] == {}
+
+
+POOL = "node.cluster.x-k8s.io/pool"
+
+
+def labelled(labels, kind, spec, host="AWSMachine"):
+    config = {"apiVersion": "bootstrap.cluster.x-k8s.io/v1beta2", "kind": kind, "spec": spec}
+    body = stored(
+        bootstrapSpec=config, infrastructureSpec=infrastructure(kind=host), machineTemplate={"labels": labels}
+    )
+    before = template_hash(body["spec"])
+    built = build_embedded(body, "bootstrapSpec")
+    assert built["metadata"]["annotations"][names.ANNOTATION_TEMPLATE_HASH] == before == template_hash(body["spec"])
+    return built["spec"]
+
+
+def kubelet_flag(labels, own=None, host="AWSMachine"):
+    spec = {"joinConfiguration": {"nodeRegistration": {"kubeletExtraArgs": [node_labels(own)]}}} if own else {}
+    [flag] = labelled(labels, "KubeadmConfig", spec, host)["joinConfiguration"]["nodeRegistration"]["kubeletExtraArgs"]
+    return flag["value"]
+
+
+@pytest.mark.contract("B2.11")
+def test_a_node_registers_with_the_lasting_labels_that_cluster_api_copies_and_a_kubelet_may_set():
+    left_out = [
+        *(names.LABEL_STOP_AT, names.LABEL_MINUTES_LEFT, names.LABEL_UNTIL),
+        *("node-role.kubernetes.io/batch", "node-restriction.kubernetes.io/a"),
+        *("team", f"my{POOL}", "example.com/a.node.cluster.x-k8s.io"),
+    ]
+    labels, sent = {POOL: "lab", f"gpu.{POOL}": "", **dict.fromkeys(left_out, "1")}, f"{POOL}=lab,gpu.{POOL}="
+    assert kubelet_flag(labels) == sent
+    assert kubelet_flag(labels, host="RemoteMachine") == f"{NAME_LABEL},{sent}"
+    own = ["--labels", f"{POOL}=own"]
+    assert labelled(labels, "K0sWorkerConfig", {"args": own}) == {"args": [f"--labels={sent}", *own]}
+    assert labelled(labels, "TalosConfig", {}) == {}
+
+
+@pytest.mark.contract("B2.11")
+@pytest.mark.parametrize(
+    ("own", "added"),
+    [(f"a=b,{POOL}=own", False), (POOL, False), (f"gpu.{POOL}=a", True), (f"{POOL}s=a", True), ("a={{ ds.b }}", True)],
+)
+def test_only_an_own_label_of_the_same_key_takes_the_place_of_the_templates(own, added):
+    assert kubelet_flag({POOL: "lab"}, own) == f"{POOL}=lab," * added + own
+
+
+@pytest.mark.contract("B2.11")
+def test_many_labels_do_not_get_a_kubeadm_config_refused():
+    flag = kubelet_flag({f"{POOL}-{number}": "lab" for number in range(64)}, "a=b", "RemoteMachine")
+    assert 990 < len(flag) <= 1024
+    assert {NAME_LABEL, "a=b"} < set(flag.split(","))
+
+
+@pytest.mark.parametrize("text", ["a b", "a,b", "a=b", "a;b", "$a", "a\n", "a'"])
+def test_a_label_that_would_break_a_command_line_makes_the_spec_invalid(text):
+    for labels in ({POOL: text}, {POOL + text: "a"}):
+        assert read_spec(stored(machineTemplate={"labels": labels})).problems
