@@ -84,13 +84,22 @@ KATA_PATHS: Final = {
 """For each bootstrap kind that can deliver a file from a Secret: where its containerd looks for drop-ins."""
 
 
-def add_kata_file(kind: str, spec: dict[str, Any], owner: str) -> None:
+def pastes_plain_text(bootstrap_kind: str, infrastructure_kind: str) -> bool:
+    """Whether a file has to pass, unencoded, through a YAML template that not every text survives.
+
+    The kubeadm provider pastes every file into such a template, and k0smotron ignores a file's ``encoding``.
+    """
+    return (bootstrap_kind, infrastructure_kind) == (KUBEADM_CONFIG, REMOTE_MACHINE)
+
+
+def add_kata_file(kind: str, infrastructure_kind: str, spec: dict[str, Any], owner: str) -> None:
     """Add the copy of a ScheduledMachine's Kata configuration to the files of a bootstrap object of such a kind."""
     path, files = KATA_PATHS[kind], _member(spec, "files", [])
     name = owner + names.KATA_SUFFIX
     content: dict[str, Any] = {"contentFrom": {"secretRef": {"name": name, "key": names.KATA_KEY}}}
-    if kind == KUBEADM_CONFIG:
-        # Its provider pastes the content into a YAML template, which not every text survives.
+    if pastes_plain_text(kind, infrastructure_kind):
+        content = {"contentFrom": {"secret": {"name": name, "key": names.KATA_KEY}}}
+    elif kind == KUBEADM_CONFIG:
         content = {"encoding": "base64", "contentFrom": {"secret": {"name": name, "key": names.KATA_ENCODED_KEY}}}
     # Cluster API refuses two files of one path.
     kept = [file for file in files if not isinstance(file, dict) or file.get("path") != path]

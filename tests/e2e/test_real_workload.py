@@ -24,7 +24,8 @@ NIGHTS = {"key": "example.com/lent", "value": "nights", "effect": "NoSchedule"}
 GPU = {"key": "example.com/gpu", "effect": "PreferNoSchedule"}
 FOREIGN = {"key": "example.com/repair", "effect": "NoSchedule"}
 FILE = "/etc/containerd/conf.d/kata.toml"
-KATA = '  # {{ a }}\n[plugins.cri.containerd.runtimes.kata]\n  runtime_type = "io.containerd.kata.v2"\n'
+KATA = '# größe {{ a }}\n[plugins.cri.containerd.runtimes.kata]\n\truntime_type = "io.containerd.kata.v2"\n'
+AS_SAVED = "\ufeff\r\n  " + KATA.rstrip().replace("\n", "\r\n")
 
 until = partial(eventually, timeout=60, poll=0.25)
 
@@ -36,7 +37,7 @@ def test_the_kata_file_is_there_before_the_join_and_edits_of_taints_reach_the_no
         allow_access(cluster.plane, NAMESPACE)
         source = {"name": "kata", "namespace": SYSTEM_NAMESPACE}
         api.create(
-            {"apiVersion": "v1", "kind": "Secret", "metadata": source, "stringData": {"kata-containers.toml": KATA}}
+            {"apiVersion": "v1", "kind": "Secret", "metadata": source, "stringData": {"kata-containers.toml": AS_SAVED}}
         )
         api.create({**SWITCH, "metadata": {"name": "on", "namespace": NAMESPACE}, "spec": {"enabled": True}})
         body = cluster.scheduled_machine(

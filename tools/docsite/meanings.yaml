@@ -212,7 +212,7 @@ reasons:
   ServerNotAllowed: The kubeconfig's server is neither the Cluster's endpoint nor one that the administrator lists.
   SourceNotAllowed: The administrator does not list `spec.kata.namespace`.
   SourceNotFound: The source of `spec.kata` or its key does not exist.
-  SourceUnreadable: The source of `spec.kata` cannot be read.
+  SourceUnreadable: The source of `spec.kata` cannot be read, or is not the plain text that the providers need.
   TaintOwnershipConflict: Somebody else has set a wanted taint with another value.
   Unauthorized: The workload cluster does not accept the kubeconfig's credentials.
   Unreachable: The workload cluster does not answer as an API server.

@@ -4,6 +4,7 @@ It has the kinds and the habits of k0smotron, so that the manual's manifests run
 
 - It adds its finalizer at once. Without an owning Machine, bootstrap data or ``sshKeyRef`` it does nothing, not even
   during deletion, so the finalizer stays.
+- It writes a file's content as it is, whatever its ``encoding`` says.
 - Of a failed command it reports the exit status, logs standard output, and discards standard error.
 - It cleans up a host that is not of k0s only if it is told how. A clean-up that fails is only logged.
 - It gives the Node its provider ID after the join; see ``provider_id.py``.
@@ -130,10 +131,9 @@ def script_of(cloud_config: str) -> str:
     for file in config.get("write_files", ()):
         path = PurePosixPath(file["path"])
         folder, name, content = map(shlex.quote, (str(path.parent), str(path), file["content"]))
-        decoded = " | base64 -d" if file.get("encoding") == "base64" else ""
         lines += [
             f"mkdir -p {folder}",
-            f"printf %s {content}{decoded} >{name}",
+            f"printf %s {content} >{name}",
             f"chmod {file.get('permissions', 644)} {name}",
         ]
     # A shell of its own for each: `sh -e` passes over a failure on the left of `&&`.

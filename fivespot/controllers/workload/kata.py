@@ -23,9 +23,34 @@ from .view import Kata
 _SOURCES: Final = {"Secret": SECRETS, "ConfigMap": CONFIG_MAPS}
 _TYPE: Final = f"{names.GROUP}/kata"
 _HASH: Final = f"{names.GROUP}/kata-hash"
-"""The label of a copy with the hash of its content; of Secrets only the labels are cached."""
+"""The label of a copy with the hash of its source; of Secrets only the labels are cached."""
 _ENCODED: Final = f"{names.GROUP}/kata-encoded"
-"""The label of a copy that has both keys. Those that 0.3.0 made have one."""
+"""The label with the form of a copy. Without it a copy has one key, and with "true" its text is not tidied."""
+_FORM: Final = "tidied"
+_NOT_TEXT: Final = re.compile(r"[\x00-\x08\x0b-\x1f\x7f-\x9f\u2028\u2029\ud800-\udfff\ufeff\ufffe\uffff]")
+"""What YAML refuses or takes for the end of a line. The surrogates stand for bytes that are not UTF-8."""
+
+
+def _decode(content: bytes) -> str:
+    return re.sub(r"\r\n?", "\n", content.decode("utf-8-sig", "surrogateescape"))
+
+
+def _tidy(content: bytes) -> bytes:
+    """Return a text without byte order mark, carriage returns and leading white space, and other content as it is.
+
+    None of them means anything in TOML, whereas YAML takes the indentation of a pasted text from its first line.
+    """
+    text = _decode(content)
+    return content if _NOT_TEXT.search(text) else text.lstrip(" \t\n").encode()
+
+
+def require_text(kata: Kata, content: bytes) -> None:
+    """:raises Problem: even a tidied copy of the source would break the YAML into which it is pasted."""
+    text = _decode(content)
+    if found := _NOT_TEXT.search(text):
+        line = text.count("\n", 0, found.start()) + 1
+        cause = "is not UTF-8" if "\ud800" <= found[0] <= "\udfff" else "has an invisible control character"
+        raise Problem("SourceUnreadable", f"{kata}: line {line} of {kata.key} {cause}; save it as plain text in UTF-8")
 
 
 class KataCopies:
@@ -36,7 +61,7 @@ class KataCopies:
         self._client = access.context.client
 
     def hash_of(self, obj: Object) -> str | None:
-        """Return the hash of the copy's content; None if there is no copy."""
+        """Return the hash of what the copy was made from; None if there is no copy."""
         copy = self._own(obj)
         return copy.head.labels.get(_HASH) if copy is not None else None
 
@@ -72,11 +97,11 @@ class KataCopies:
         return content
 
     async def complete(self, obj: Object) -> None:
-        """Give a copy the key that it lacks. That needs no source, so the next machine opens without one as well.
+        """Rewrite a copy of an earlier form. That needs no source, so the next machine opens without one as well.
 
         :raises Problem: the write is refused.
         """
-        if (copy := self._own(obj)) is not None and _ENCODED not in copy.head.labels:
+        if (copy := self._own(obj)) is not None and copy.head.labels.get(_ENCODED) != _FORM:
             content = content_of(SECRETS.kind, await self._client.get(SECRETS, copy.key), names.KATA_KEY)
             await self.write(obj, content or b"")
 
@@ -87,7 +112,7 @@ class KataCopies:
         """
         key, copy = _key(obj), self._own(obj)
         digest = hashlib.sha256(content).hexdigest()[:16]
-        if copy is not None and copy.head.labels.get(_HASH) == digest and _ENCODED in copy.head.labels:
+        if copy is not None and copy.head.labels.get(_HASH) == digest and copy.head.labels.get(_ENCODED) == _FORM:
             return
         if copy is None and self._access.secrets[key.namespace].get(key) is not None:
             raise Problem(
@@ -96,10 +121,10 @@ class KataCopies:
         metadata = {
             "name": key.name,
             "namespace": key.namespace,
-            "labels": {names.LABEL_MACHINE: obj.head.name, _HASH: digest, _ENCODED: "true"},
+            "labels": {names.LABEL_MACHINE: obj.head.name, _HASH: digest, _ENCODED: _FORM},
             "ownerReferences": [owner_reference(SCHEDULED_MACHINES, obj.head)],
         }
-        encoded = base64.b64encode(content)
+        encoded = base64.b64encode(_tidy(content))
         data = {names.KATA_KEY: encoded.decode(), names.KATA_ENCODED_KEY: base64.b64encode(encoded).decode()}
         # Immutable, so that the label stays true without the content being read back.
         body = {"metadata": metadata, "type": _TYPE, "immutable": True, "data": data}

@@ -11,7 +11,7 @@ from dataclasses import dataclass, field
 from typing import Final
 
 from fivespot.api import ConditionType, Reason
-from fivespot.lending.child_kinds import KATA_PATHS
+from fivespot.lending.child_kinds import KATA_PATHS, pastes_plain_text
 from fivespot.lending.pause import read_pause
 from fivespot.runtime import (
     DONE,
@@ -31,7 +31,7 @@ from fivespot.runtime.status_writer import StatusRecord
 
 from .access import WorkloadAccess
 from .conditions import Problem, Reporter, describe
-from .kata import KataCopies
+from .kata import KataCopies, require_text
 from .links import Link, NoTurn
 from .nodes import NODES, node_spec
 from .returns import LastNodes, Lingering
@@ -187,6 +187,8 @@ class WorkloadReconciler:
                 if report.no_access is not None:
                     report.fail(_KATA, report.no_access)
             elif (content := self._copies.read_source(obj, kata, link)) is not None:
+                if pastes_plain_text(spec.bootstrap_spec.kind, spec.infrastructure_spec.kind):
+                    require_text(kata, content)
                 async with self._writers:
                     await self._copies.write(obj, content)
                 report.conditions.append(Condition(_KATA, "True", "Copied", f"new machines get {kata} as {path}"))

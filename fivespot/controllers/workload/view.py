@@ -37,6 +37,7 @@ class _EmergencyReclaim(msgspec.Struct, frozen=True):
 class Spec(msgspec.Struct, frozen=True, rename="camel"):
     cluster_name: str = ""
     bootstrap_spec: _Template = _Template()
+    infrastructure_spec: _Template = _Template()
     kubeconfig_secret_ref: SecretRef | None = None
     node_taints: tuple[dict[str, str], ...] = ()
     kill_if_commands: tuple[str, ...] = ()

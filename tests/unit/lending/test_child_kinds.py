@@ -41,6 +41,6 @@ def test_a_null_field_is_created_and_one_of_the_wrong_type_stays(before, after):
 def test_the_kata_file_replaces_only_a_file_of_its_path(kind):
     others = ["malformed", {"path": "/etc/motd"}]
     spec = {"files": [{"path": KATA_PATHS[kind], "content": "old"}, *others]}
-    add_kata_file(kind, spec, "web")
+    add_kata_file(kind, "RemoteMachine", spec, "web")
     assert spec["files"][:-1] == others
     assert "contentFrom" in spec["files"][-1]

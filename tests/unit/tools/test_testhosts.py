@@ -77,7 +77,7 @@ async def test_a_host_that_is_not_of_k0s_is_not_cleaned_up_by_default(fivespot_c
 
 def test_bootstrap_data_writes_its_files_verbatim_and_stops_at_a_failure(tmp_path):
     content, file = "it's $HOME\n%s `x`\n", tmp_path / "a b" / "file"
-    files = [{"path": str(file), "permissions": "0640", "content": content}]
+    files = [{"path": str(file), "permissions": "0640", "encoding": "base64", "content": content}]
     script = provider.script_of(yaml.safe_dump({"write_files": files, "runcmd": ["false && true", "echo too far"]}))
     done = subprocess.run(["sh", "-e"], input=script, text=True, capture_output=True, check=False)
     assert (done.returncode, done.stdout) == (1, "")

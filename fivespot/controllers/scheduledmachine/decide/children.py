@@ -95,7 +95,7 @@ def _extend_bootstrap(built: dict[str, Any], body: Mapping[str, Any], *, kata: b
     if labels := registration_labels(kind, infrastructure_kind, name, _template_labels(body)):
         add_node_labels(kind, built["apiVersion"], _editable_spec(built), labels)
     if kata:
-        add_kata_file(kind, _editable_spec(built), name)
+        add_kata_file(kind, infrastructure_kind, _editable_spec(built), name)
     if guard is not None:
         _editable_spec(built)
         guard_bootstrap(built, guard)

@@ -2,6 +2,7 @@
 
 import asyncio
 import base64
+import hashlib
 
 import pytest
 
@@ -210,17 +211,59 @@ async def test_any_bytes_arrive_whole(rig):
 
 
 @pytest.mark.parametrize("away", [True, False])
-async def test_a_copy_with_one_key_is_completed_also_without_its_source(rig, away):
-    put_source(rig, "one")
+@pytest.mark.parametrize("keys", [1, 2])
+async def test_a_copy_of_an_earlier_form_is_rewritten_also_without_its_source(rig, keys, away):
+    put_source(rig, " one")
     rig.create(kata=KATA)
     async with rig.manager():
         await asyncio.sleep(60)
     stored = rig.of(SECRETS, "web-kata").find()
     await rig.client.delete(SECRETS, Key("default", "web-kata"), uid=stored["metadata"].pop("uid"))
-    del stored["data"]["kata.toml.base64"], stored["metadata"]["resourceVersion"]
-    del stored["metadata"]["labels"]["5spot.finos.org/kata-encoded"]
-    await rig.client.create(SECRETS, stored)
+    labels, data = stored["metadata"]["labels"], {"kata.toml": " one"}
+    del stored["data"], stored["metadata"]["resourceVersion"], labels["5spot.finos.org/kata-encoded"]
+    if keys == 2:
+        labels["5spot.finos.org/kata-encoded"], data["kata.toml.base64"] = "true", base64.b64encode(b" one").decode()
+    await rig.client.create(SECRETS, {**stored, "stringData": data})
     rig.probe.requests(fault=Refuse() if away else None)
     async with rig.manager():
         await asyncio.sleep(60)
-        assert (decoded(rig), rig.state("UpToDate")) == (b"one", ("True", "UpToDate"))
+        assert (copy(rig), decoded(rig), rig.state("UpToDate")) == ("one", b"one", ("True", "UpToDate"))
+        # Machines of earlier releases carry this hash.
+        assert rig.status["kataHash"] == hashlib.sha256(b" one").hexdigest()[:16]
+
+
+OVER_SSH = KindFamily(bootstrap_kind="KubeadmConfig", machine_kind="RemoteMachine")
+CLEAN = "# größe\n[kata]\n\tcpus = 2\n"
+
+
+@pytest.mark.parametrize(
+    "saved",
+    [
+        *(start + CLEAN for start in ("", " ", "\t", "\n  \n", "\ufeff")),
+        *(CLEAN.replace("\n", end) for end in ("\r\n", "\r")),
+    ],
+)
+async def test_a_remote_machine_gets_plain_text_however_the_file_was_saved(fivespot_cluster, saved):
+    async with workload_rig(fivespot_cluster, family=OVER_SSH) as rig, rig.manager():
+        put_source(rig, saved)
+        rig.create(kata=KATA)
+        await asyncio.sleep(5)
+        [file] = rig.child(OVER_SSH.bootstrap)["spec"]["files"]
+        assert (file.get("encoding"), file["contentFrom"], copy(rig)) == (None, {"secret": FROM_COPY}, CLEAN)
+
+
+@pytest.mark.parametrize(
+    ("saved", "line"),
+    [
+        *((CLEAN.encode(encoding), 1) for encoding in ("utf-16", "latin-1")),
+        *((f"\r\n{CLEAN}# {character}".encode(), 5) for character in "\0\x1b\x85\u2028\ufeff"),
+    ],
+)
+async def test_a_source_that_cannot_be_pasted_is_refused_with_its_line(fivespot_cluster, saved, line):
+    async with workload_rig(fivespot_cluster, family=OVER_SSH) as rig, rig.manager():
+        where = {"name": "settings", "namespace": names.SYSTEM_NAMESPACE}
+        await rig.client.create(SECRETS, {"metadata": where, "data": {KEY: base64.b64encode(saved).decode()}})
+        rig.create(kata=KATA)
+        await asyncio.sleep(5)
+        assert (rig.state(CONFIGURED), rig.find_machine()) == (("False", "SourceUnreadable"), None)
+        assert f"line {line} " in (await why(rig)).message
