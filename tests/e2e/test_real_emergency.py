@@ -16,9 +16,12 @@ from harness.agent import AGENT, AGENT_NAMESPACE
 from harness.alerting import alerting
 from harness.manager import REPOSITORY
 from harness.workload import allow_access
+from support.doc_pages import manifests_of
 from support.machines import MACHINE
+from support.rbac import grant
 from support.rig import Rig
 from testhosts import IMAGE, NAMESPACE, HostCluster
+from testhosts.cluster import SMALL_USER
 from testhosts.owner import PROGRAM, Owner
 from testhosts.programs import node_js
 
@@ -30,6 +33,7 @@ pytestmark = [
 ]
 
 ACCESS = f"--workload-namespaces={NAMESPACE}"
+PAGE = REPOSITORY / "docs" / "operate" / "emergency-reclaim.md"
 
 
 def namesake(name, **spec):
@@ -53,7 +57,8 @@ def marks_after_a_scan(api, node):
 
 
 def test_a_program_on_the_host_takes_it_out_until_a_person_ends_that():
-    with HostCluster(agent=True) as cluster:
+    """Emergency reclaim works under the small role with the page's addition."""
+    with HostCluster(agent=True, small_role=True) as cluster:
         plane, [host], owner = cluster.plane, cluster.hosts, Owner(cluster)
         api = plane.api
         allow_access(plane, NAMESPACE)
@@ -65,6 +70,18 @@ def test_a_program_on_the_host_takes_it_out_until_a_person_ends_that():
         plane.kubectl("apply", "-f", "-", stdin=manifests)
 
         with cluster.manager(ACCESS) as manager, logs_kept(cluster, manager):
+            rig = Rig(api, NAMESPACE, host.name)
+            rig.wait_condition("ReclaimArmed", "False", timeout=120)
+            refusal = rig.condition("ReclaimArmed")
+            role, _ = grant(api, manifests_of(PAGE))
+            [rule], granted = role["rules"], plane.audit_log.mark()
+            assert refusal["reason"] == "ArmingFailed"
+            assert all(word in refusal["message"] for word in (*rule["verbs"], role["metadata"]["namespace"]))
+            # The first edit saves the wait for a retry, and the second changes a ConfigMap that exists.
+            settings = ("v1", "ConfigMap", agent.config_map_name(host.name), agent.NAMESPACE)
+            for script in ("pricer.py", "trader.py"):
+                rig.edit(killIfArguments=[script])
+                until(lambda script=script: script in str(api.find(*settings)), what="the settings are written")
             owner.await_agent()
             api.create_many([namesake("plain"), namesake("among-the-hosts", hostPID=True)])
             names = "cat /proc/[0-9]*/comm 2>/dev/null || true"
@@ -78,8 +95,9 @@ def test_a_program_on_the_host_takes_it_out_until_a_person_ends_that():
             owner.leave()
             assert PROGRAM in owner.status["message"]
             assert api.list("v1", "Node") == []
-            settings = ("v1", "ConfigMap", agent.config_map_name(host.name), agent.NAMESPACE)
             until(lambda: api.find(*settings) is None, what="the settings are gone")
+            requests = select(plane.audit(since=granted), user=SMALL_USER, resource="configmaps")
+            assert ({each["verb"] for each in requests}, select(requests, code=403)) == (set(rule["verbs"]), [])
 
         mark = plane.audit_log.mark()
         with cluster.manager(ACCESS) as manager, logs_kept(cluster, manager):
@@ -87,14 +105,15 @@ def test_a_program_on_the_host_takes_it_out_until_a_person_ends_that():
             plane.kubectl("apply", "--server-side", "--force-conflicts", "-f", "-", stdin=manifests)
             # A status for a new generation shows that this manager has decided.
             api.patch(lent["apiVersion"], lent["kind"], host.name, NAMESPACE, {"spec": {"priority": 51}})
-            until(lambda: owner.status["observedGeneration"] == 2, what="the new manager reports")
+            until(lambda: owner.status["observedGeneration"] == 4, what="the new manager reports")
             assert owner.status["phase"] == "Inactive"
             assert (
                 select(plane.audit(since=mark), user=MANAGER_USER, verbs="create", resource="machines", code=201) == []
             )
 
-            page = (REPOSITORY / "docs" / "operate" / "emergency-reclaim.md").read_text()
-            [words] = [line.split()[1:] for line in page.splitlines() if line.startswith("fivespot reclaim ")]
+            [words] = [
+                line.split()[1:] for line in PAGE.read_text().splitlines() if line.startswith("fivespot reclaim ")
+            ]
             command = [sys.executable, "-m", "fivespot.cli", *words]
             subprocess.run([*command, f"--kubeconfig={plane.admin_kubeconfig}"], check=True, capture_output=True)
             until(lambda: owner.status["phase"] == "Active", what="it is lent again")

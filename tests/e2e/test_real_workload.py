@@ -8,8 +8,11 @@ from controlplane import select
 from harness import MANAGER_USER, SYSTEM_NAMESPACE
 from harness.wait import eventually
 from harness.workload import allow_access
+from support.doc_pages import manifests_of
 from support.machines import MACHINE
+from support.rbac import grant
 from support.rig import Rig
+from support.transcript import DOCS
 from testhosts import NAMESPACE, HostCluster
 
 pytestmark = [
@@ -32,9 +35,12 @@ until = partial(eventually, timeout=60, poll=0.25)
 
 @pytest.mark.contract("F6", "F7")
 def test_the_kata_file_is_there_before_the_join_and_edits_of_taints_reach_the_node():
-    with HostCluster() as cluster:
+    with HostCluster(small_role=True) as cluster:
         api, [host] = cluster.plane.api, cluster.hosts
         allow_access(cluster.plane, NAMESPACE)
+        role, binding = manifests_of(DOCS / "operate/workload-clusters.md")
+        role["rules"][0] |= {"resources": ["secrets"], "resourceNames": ["kata"]}
+        grant(api, [role, binding])
         source = {"name": "kata", "namespace": SYSTEM_NAMESPACE}
         api.create(
             {"apiVersion": "v1", "kind": "Secret", "metadata": source, "stringData": {"kata-containers.toml": AS_SAVED}}

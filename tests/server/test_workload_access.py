@@ -14,22 +14,27 @@ from controlplane import Api, ApiError, read_crds, select
 from harness import MANAGER_USER, MANIFESTS, SERVICE_ACCOUNT, SYSTEM_NAMESPACE, ManagerProcess, install
 from harness.workload import allow_access
 from support import eventually
+from support.doc_pages import manifests_of
 from support.machines import MACHINE, bootstrap, machine, taint
 from support.rbac import grant
 from support.spec_edits import ACCESS_EDITS, PLAIN_EDITS
+from support.transcript import DOCS
 
 pytestmark = [pytest.mark.server, pytest.mark.programs]
 
 ON, OFF = "with-access", "without-access"
 RBAC = "rbac.authorization.k8s.io"
 SETS = ("5spot.finos.org/v1alpha1", "ScheduledMachineSet")
+PAGE = DOCS / "operate/workload-clusters.md"
 ADMITTED = "5spot.finos.org/admitted"
 
 
 @pytest.fixture(scope="module")
 def plane(module_control_plane):
     """The default installation, with the objects ``old`` and ``older`` from before access was turned on."""
-    plane = module_control_plane(crds=read_crds(MANIFESTS / "crds"))
+    # A server that streams lists would hide that a role lacks the verb `list`.
+    flags = ["--feature-gates=WatchList=false"]
+    plane = module_control_plane(crds=read_crds(MANIFESTS / "crds"), apiserver_arguments=flags)
     install(plane)
     for name in (ON, OFF):
         plane.api.create({"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": name}})
@@ -244,33 +249,34 @@ def test_the_managers_account_writes_no_secret_but_the_copy(plane):
         api.delete("v1", "Secret", "older-kata", ON)
 
 
-@pytest.mark.contract("F1", "F3", "F7")
-def test_a_manager_with_these_rights_admits_connects_and_copies(plane, tmp_path):
-    """The control plane is its own workload cluster, for a user with the documented rights."""
+@pytest.fixture(scope="module")
+def connected(plane):
+    """The control plane is its own workload cluster, for the user with the small role."""
     api, url = plane.api, urlsplit(plane.url)
-    rules = [
-        {"apiGroups": [""], "resources": ["nodes"], "verbs": ["list", "watch"]},
-        {"apiGroups": [""], "resources": ["configmaps"], "resourceNames": ["kata"], "verbs": ["list", "watch"]},
-    ]
-    head = {"apiVersion": f"{RBAC}/v1", "metadata": {"name": "reader"}}
-    role = {"apiGroup": RBAC, "kind": "ClusterRole", "name": "reader"}
-    api.create({**head, "kind": "ClusterRole", "rules": rules})
-    api.create(
-        {**head, "kind": "ClusterRoleBinding", "roleRef": role, "subjects": [{"kind": "User", "name": "reader"}]}
-    )
-    text = plane.user_kubeconfig(tmp_path / "kubeconfig", "reader").read_text()
+    plane.kubectl("apply", "-f", str(MANIFESTS / "users/cluster-api.yaml"))
+    text = plane.user_kubeconfig(plane.folder / "cluster-api.conf", "cluster-api").read_text()
     where = {"name": "prod-kubeconfig", "namespace": ON}
     api.create({"apiVersion": "v1", "kind": "Secret", "metadata": where, "stringData": {"value": text}})
     endpoint = {"controlPlaneEndpoint": {"host": url.hostname, "port": url.port}}
     where = {"name": "prod", "namespace": ON}
     api.create({"apiVersion": "cluster.x-k8s.io/v1beta2", "kind": "Cluster", "metadata": where, "spec": endpoint})
-    source = {"name": "kata", "namespace": SYSTEM_NAMESPACE}
+
+
+def kata_source(api, name="kata-settings"):
+    source = {"name": name, "namespace": SYSTEM_NAMESPACE}
     api.create({"apiVersion": "v1", "kind": "ConfigMap", "metadata": source, "data": {"kata-containers.toml": "one"}})
+    return {"kata": {"kind": "ConfigMap", "name": name}, "bootstrapSpec": bootstrap(kind="KubeadmConfig")}
+
+
+@pytest.mark.contract("F1", "F3", "F7")
+@pytest.mark.usefixtures("connected")
+def test_a_manager_with_these_rights_admits_connects_and_copies(plane):
+    api, spec = plane.api, kata_source(plane.api)
     for namespace in (ON, OFF):
-        api.create(machine("web", namespace, kata=ACCESS_EDITS["kata"], bootstrapSpec=bootstrap(kind="KubeadmConfig")))
+        api.create(machine("web", namespace, **spec))
 
     def condition(name, type_, namespace=ON):
-        conditions = api.get(*MACHINE, name, namespace)["status"].get("conditions", ())
+        conditions = api.get(*MACHINE, name, namespace).get("status", {}).get("conditions", ())
         return next((entry for entry in conditions if entry["type"] == type_), {})
 
     def copy():
@@ -279,8 +285,10 @@ def test_a_manager_with_these_rights_admits_connects_and_copies(plane, tmp_path)
 
     start = len(plane.audit())
     with ManagerProcess(plane, f"--workload-namespaces={ON}", "--controllers=scheduledmachine"):
+        eventually(lambda: condition("web", "KataConfigured").get("reason") == "SourceUnreadable", what="it is refused")
+        grant(api, manifests_of(PAGE))
         eventually(lambda: copy() == b"one", what="the source is copied")
-        api.patch("v1", "ConfigMap", "kata", SYSTEM_NAMESPACE, {"data": {"kata-containers.toml": "two"}})
+        api.patch("v1", "ConfigMap", "kata-settings", SYSTEM_NAMESPACE, {"data": {"kata-containers.toml": "two"}})
         eventually(lambda: copy() == b"two", what="the copy follows")
         api.patch(*MACHINE, "web", ON, {"spec": {"kata": None}})
         eventually(lambda: copy() is None, what="the copy goes")
@@ -293,3 +301,23 @@ def test_a_manager_with_these_rights_admits_connects_and_copies(plane, tmp_path)
     requests = select(plane.audit()[start:], user=MANAGER_USER)
     assert select(requests, code=403) == []
     assert {entry["objectRef"].get("namespace") for entry in select(requests, resource="secrets")} == {ON}
+
+
+@pytest.mark.contract("F7")
+@pytest.mark.usefixtures("connected")
+def test_each_verb_of_the_pages_role_for_kata_is_needed_and_is_named_when_it_is_missing(plane):
+    api, verbs = plane.api, manifests_of(PAGE)[0]["rules"][0]["verbs"]
+    for number, verb in enumerate(verbs):
+        role, binding = manifests_of(PAGE)
+        name = role["metadata"]["name"] = binding["metadata"]["name"] = binding["roleRef"]["name"] = f"less-{number}"
+        role["rules"][0] |= {"resourceNames": [name], "verbs": [each for each in verbs if each != verb]}
+        grant(api, [role, binding])
+        api.create(machine(name, ON, **kata_source(api, name)))
+
+    def complaint(name):
+        conditions = api.get(*MACHINE, name, ON).get("status", {}).get("conditions", ())
+        return next((each["message"] for each in conditions if each["reason"] == "SourceUnreadable"), None)
+
+    with ManagerProcess(plane, f"--workload-namespaces={ON}", "--controllers=scheduledmachine"):
+        for number, verb in enumerate(verbs):
+            assert verb in eventually(partial(complaint, f"less-{number}"), what=f"{verb} is missed")

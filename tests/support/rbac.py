@@ -84,7 +84,7 @@ def _reviews(binding: dict[str, Any], made: Sequence[dict[str, Any]]) -> list[di
     [role] = [body for body in made if (body["kind"], body["metadata"]["name"]) == named]
     return [
         {
-            "user": f"system:serviceaccount:{subject['namespace']}:{subject['name']}",
+            "user": _user_name(subject),
             "resourceAttributes": {
                 **place,
                 "verb": verb,
@@ -100,6 +100,12 @@ def _reviews(binding: dict[str, Any], made: Sequence[dict[str, Any]]) -> list[di
         for group in rule["apiGroups"]
         for resource in rule["resources"]
     ]
+
+
+def _user_name(subject: dict[str, str]) -> str:
+    if subject["kind"] == "User":
+        return subject["name"]
+    return f"system:serviceaccount:{subject['namespace']}:{subject['name']}"
 
 
 def as_account(plane: ControlPlane, namespace: str, name: str) -> Api:

@@ -38,6 +38,7 @@ Json = dict[str, Any]
 
 NAMESPACE = "default"
 CLUSTER = "prod"
+SMALL_USER = "cluster-api"
 
 _KEY = "ssh-key"
 _HERE = Path(__file__).parent
@@ -51,6 +52,7 @@ class HostCluster:
         agent: install the agent of emergency reclaim too.
         installed: whether fivespot's manifests are applied; if not, the cluster knows nothing of fivespot.
         connected: whether the Cluster exists; if not, Cluster API knows nothing of the cluster.
+        small_role: connect it as the user of ``manifests/users/cluster-api.yaml``, not as an administrator.
         shared: further folders that the hosts can read; :meth:`on_host` says where.
     """
 
@@ -61,6 +63,7 @@ class HostCluster:
         agent: bool = False,
         installed: bool = True,
         connected: bool = True,
+        small_role: bool = False,
         shared: Sequence[Path] = (),
         say: Say = say_to_stderr,
     ) -> None:
@@ -68,6 +71,7 @@ class HostCluster:
         self._agent = agent
         self._installed = installed
         self._connected = connected
+        self._small_role = small_role
         self._say = say
         self._shared = (*(SHARED if agent else ()), *shared)
         crds = [
@@ -209,7 +213,12 @@ class HostCluster:
 
     def _connect(self) -> None:
         command = [sys.executable, "-m", "fivespot.cli", "connect", CLUSTER, f"--kubeconfig={self.admin_conf}"]
-        for flags in (["--only=shared"], []):
+        user = []
+        if self._small_role:
+            self.plane.kubectl("apply", "-f", str(MANIFESTS / "users/cluster-api.yaml"))
+            kubeconfig = self.plane.user_kubeconfig(self.plane.folder / "cluster-api.conf", SMALL_USER)
+            user = [f"--workload-kubeconfig={kubeconfig}"]
+        for flags in (["--only=shared"], user):
             done = subprocess.run([*command, *flags], capture_output=True, text=True, timeout=120, check=False)
             if done.returncode:
                 raise RuntimeError(done.stderr)
