@@ -5,6 +5,9 @@ from pathlib import Path
 
 import pytest
 
+import testhosts
+
+from .network import real_network
 from .server import KUBEADM, Server
 
 
@@ -13,3 +16,11 @@ def server(request: pytest.FixtureRequest, tmp_path: Path) -> Iterator[Server]:
     made = Server(tmp_path, getattr(request, "param", KUBEADM))
     yield made
     made.scripts.close()
+
+
+@pytest.fixture
+def network(server):
+    if reason := testhosts.unavailable():
+        pytest.skip(reason)
+    with real_network(server) as made:
+        yield made

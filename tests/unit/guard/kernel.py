@@ -21,6 +21,7 @@ KUBELET_SETTINGS = {
     "vm/overcommit_memory": 1,
     "kernel/keys/root_maxkeys": 1_000_000,
 }
+HOST_NETWORK = "net:[4026531840]"
 GIB = 1024**3
 MEMORY = 32 * GIB
 
@@ -36,6 +37,7 @@ class Process:
     """It has process ids of its own."""
     blocked: bool = False
     """Reading its command line never ends."""
+    network: str = HOST_NETWORK
 
 
 class Kernel:
@@ -49,6 +51,7 @@ class Kernel:
         self.mounts: dict[str, str] = {}
         """The type of file system at each path."""
         self._show("proc/meminfo", f"MemTotal:       {MEMORY // 1024} kB\nMemFree:  7 kB\n")
+        self._show_network("self", HOST_NETWORK)
         self.boot()
 
     def boot(self) -> None:
@@ -73,6 +76,8 @@ class Kernel:
             shutil.rmtree(self._root / f"proc/{pid}")
         for pid, process in self.processes.items():
             self._show(f"proc/{pid}/status", _status(pid, process))
+            if pid not in self._shown_pids:
+                self._show_network(str(pid), process.network)
             command_line = self._root / f"proc/{pid}/cmdline"
             if not process.blocked:
                 self._show(f"proc/{pid}/cmdline", process.command.replace(" ", "\0") + "\0")
@@ -112,6 +117,11 @@ class Kernel:
 
     def _pod_pids(self) -> list[int]:
         return [pid for pid, process in self.processes.items() if process.in_pod_cgroup]
+
+    def _show_network(self, process: str, namespace: str) -> None:
+        folder = self._root / "proc" / process / "ns"
+        folder.mkdir(parents=True)
+        (folder / "net").symlink_to(namespace)
 
     def _show(self, path: str, text: str) -> None:
         if self._shown.get(path) != text:

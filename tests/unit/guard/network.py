@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 import shutil
 import subprocess
 from collections.abc import Iterator
@@ -9,6 +10,7 @@ from contextlib import contextmanager
 from pathlib import Path
 
 import testhosts
+from fivespot.contract.guard import FAST_POLL
 from testhosts.programs import host_programs
 
 from .server import Server
@@ -19,9 +21,10 @@ _SHOW = """
 for program in iptables-nft ip6tables-nft iptables-legacy ip6tables-legacy; do
     $program-save 2>/dev/null | grep -E '^(-A|:.* (-|DROP) )' | sed "s/^/$program /"
 done
-nft list tables | grep -vE ' (filter|nat|mangle)$' || true
+nft list tables | grep -vE ' (filter|nat|mangle|raw)$' || true
 ip -o link | cut -d ' ' -f 2
 ip route | sed 's/linkdown //'
+ip -6 route | sed '/^fe80/d; s/linkdown //'
 """
 
 
@@ -52,3 +55,23 @@ def real_network(server: Server) -> Iterator[Network]:
     with subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE) as holder:
         assert holder.stdout.readline() == b"ready\n"
         yield Network(server, holder.pid)
+
+
+def hand_back(server: Server) -> None:
+    server.command("take-back")
+    server.reset()
+    server.wait(2 * FAST_POLL.seconds)
+    assert not server.guard_runs
+
+
+def publish_port(network_name: str, port: int) -> str:
+    """Run the real CNI plugin portmap."""
+    config = {
+        "cniVersion": "0.3.1",
+        "name": network_name,
+        "type": "portmap",
+        "runtimeConfig": {"portMappings": [{"hostPort": port, "containerPort": 80, "protocol": "tcp"}]},
+        "prevResult": {"cniVersion": "0.3.1", "ips": [{"version": "4", "address": "10.244.1.5/24"}]},
+    }
+    variables = f"CNI_COMMAND=ADD CNI_CONTAINERID=c{port} CNI_NETNS=/run/netns/c CNI_IFNAME=eth0 CNI_PATH=/none"
+    return f"echo '{json.dumps(config)}' | {variables} {host_programs()}/cni/portmap\n"

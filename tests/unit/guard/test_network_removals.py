@@ -2,16 +2,11 @@
 
 from __future__ import annotations
 
-import json
 from pathlib import Path
 
 import pytest
 
-import testhosts
-from fivespot.contract.guard import FAST_POLL
-from testhosts.programs import host_programs
-
-from .network import real_network
+from .network import hand_back, publish_port
 
 pytestmark = [pytest.mark.programs, pytest.mark.contract("B19.12", "B19.13")]
 
@@ -29,21 +24,6 @@ CHAINS = {
 OWNERS_CHAINS = (
     "DOCKER CNI-HOSTPORT-DNAT NETAVARK_FORWARD LIBVIRT_FWO ts-input ufw-user-input KUBE-ADMINS MY-KUBE-SERVICES"
 )
-
-
-@pytest.fixture
-def network(server):
-    if reason := testhosts.unavailable():
-        pytest.skip(reason)
-    with real_network(server) as made:
-        yield made
-
-
-def hand_back(server):
-    server.command("take-back")
-    server.reset()
-    server.wait(2 * FAST_POLL.seconds)
-    assert not server.guard_runs
 
 
 def add_chains(program, table, chains):
@@ -144,19 +124,6 @@ def test_a_table_that_iptables_cannot_read_diverts_nothing_and_is_reported(serve
     assert "KUBE-SVC" not in network.run("nft list chain ip nat KUBE-SERVICES")
     assert "numgen" in network.run("nft list chain ip nat OUTPUT")
     assert "journalctl" in server.command("status").output
-
-
-def publish_port(network_name, port):
-    """Run the real CNI plugin portmap."""
-    config = {
-        "cniVersion": "0.3.1",
-        "name": network_name,
-        "type": "portmap",
-        "runtimeConfig": {"portMappings": [{"hostPort": port, "containerPort": 80, "protocol": "tcp"}]},
-        "prevResult": {"cniVersion": "0.3.1", "ips": [{"version": "4", "address": "10.244.1.5/24"}]},
-    }
-    variables = f"CNI_COMMAND=ADD CNI_CONTAINERID=c{port} CNI_NETNS=/run/netns/c CNI_IFNAME=eth0 CNI_PATH=/none"
-    return f"echo '{json.dumps(config)}' | {variables} {host_programs()}/cni/portmap\n"
 
 
 def test_the_host_ports_of_pods_that_the_reset_has_missed_go_and_podmans_stay(server, network):
