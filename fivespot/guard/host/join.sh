@@ -152,6 +152,7 @@ begin_lending() {
         mkdir -p "$STATE_DIR" "$RUN_DIR" "$KUBELET_DIR" &&
         remember_until_boot armed-at "$uptime" &&
         allow_kubelet &&
+        save_owners_routes &&
         remember stop-at "$4" &&
         write_line "$MARK" "$2" &&
         remember lending "$1 $2 $3" &&

@@ -21,10 +21,11 @@ clear_network() {
         note_leftover "the network stays as it is, because this server has another kubelet or its Pods"
         return
     fi
-    remove_pod_range_files
-    if can_run iptables-save "iptables rules"; then remove_chains_everywhere; fi
+    remove_files "$POD_RANGE_FILES"
+    if can_run iptables-save "iptables rules"; then remove_cluster_chains; fi
     if can_run nft "nftables tables"; then remove_tables; fi
-    if can_run ip interfaces; then remove_interfaces; fi
+    if can_run ip interfaces; then remove_interfaces "$CLUSTER_INTERFACES"; fi
+    clear_calico
 }
 
 # note_leftover REASON: log it, and let `status` point to the journal.
@@ -53,51 +54,67 @@ remove() {
     attempt "$@" && say "removed $what"
 }
 
-remove_pod_range_files() {
-    for file in $POD_RANGE_FILES; do
+# remove_files LIST
+remove_files() {
+    for file in $1; do
         [ ! -e "$ROOT$file" ] || remove "$file" rm -f "$ROOT$file"
     done
 }
 
-# A Pod brings its own iptables, which may use another backend than the server's.
-remove_chains_everywhere() {
+remove_cluster_chains() {
     chains=$CLUSTER_CHAINS
     # While this setting is on, only that chain keeps the LAN away from the owner's ports on 127.0.0.1.
     if read_kernel_setting "$ROUTE_LOCALNET" && [ "$current" = 0 ]; then chains="$chains|KUBE-FIREWALL"; fi
-    for program in iptables ip6tables iptables-nft ip6tables-nft iptables-legacy ip6tables-legacy; do
-        if command -v "$program-save" >/dev/null; then remove_chains "$program" "$chains"; fi
-    done
+    remove_chains_everywhere "Kubernetes and Flannel" "$chains" cbr0 ""
 }
 
-# remove_chains PROGRAM PATTERN
+# remove_chains_everywhere WHOSE PATTERN CNI_NETWORK COMMENT_PREFIX
+# A Pod brings its own iptables, which may use another backend than the server's.
+remove_chains_everywhere() {
+    outcome=0
+    for program in iptables ip6tables iptables-nft ip6tables-nft iptables-legacy ip6tables-legacy; do
+        if command -v "$program-save" >/dev/null; then remove_chains "$program" "$@" || outcome=1; fi
+    done
+    return "$outcome"
+}
+
+# remove_chains PROGRAM WHOSE PATTERN CNI_NETWORK COMMENT_PREFIX: fail if some may be left.
 remove_chains() {
-    saved=$(attempt "$1-save")
+    unread=0
+    saved=$(attempt "$1-save") || unread=1
     # It cannot show a table with a rule that nft or a newer iptables has written, and says so only in a comment.
     for table in $(printf '%s\n' "$saved" | sed -n 's/^# Table .\([a-z]*\). is incompatible.*/\1/p'); do
-        empty_service_chains "$1" "$table"
+        unread=1
+        note_leftover "$1 cannot read its table $table, so any chains of $2 in it stay"
+        empty_service_chains "$1" "$table" "$3"
     done
-    # A reset that cannot reach containerd leaves the host ports of the Pods. cbr0 is the name of Flannel's network.
-    host_ports=$(printf '%s\n' "$saved" | awk '/"dnat name: ."cbr0." .* -j CNI-DN-[0-9a-f]+$/ { printf "|%s", $NF }')
-    removals=$(printf '%s\n' "$saved" | print_chain_removals "$2$host_ports")
-    count=$(printf '%s\n' "$removals" | grep -c '^-X ') || return 0
-    printf '%s\n' "$removals" | remove "$count chains of Kubernetes and Flannel from $1" "$1-restore" --noflush --wait
+    # A reset that cannot reach containerd leaves the host ports of the Pods.
+    host_ports=$(printf '%s\n' "$saved" |
+        awk -v jump="\"dnat name: .\"$4.\" .* -j CNI-DN-[0-9a-f]+\$" '$0 ~ jump { printf "|%s", $NF }')
+    removals=$(printf '%s\n' "$saved" | print_chain_removals "$3$host_ports" "$5")
+    if count=$(printf '%s\n' "$removals" | grep -c '^-X '); then
+        printf '%s\n' "$removals" | remove "$count chains of $2 from $1" "$1-restore" --noflush --wait || return 1
+    fi
+    return "$unread"
 }
 
-# empty_service_chains PROGRAM TABLE: these are the chains that divert or refuse the owner's connections.
+# empty_service_chains PROGRAM TABLE PATTERN: these are the chains that divert or refuse the owner's connections.
 empty_service_chains() {
-    note_leftover "$1 cannot read its table $2, so the cluster's chains in it stay"
-    for chain in KUBE-SERVICES KUBE-EXTERNAL-SERVICES KUBE-PROXY-FIREWALL; do
+    for chain in $(printf '%s\n' KUBE-SERVICES KUBE-EXTERNAL-SERVICES KUBE-PROXY-FIREWALL | grep -xE "$3"); do
         timeout -s KILL "$NETWORK_COMMAND_LIMIT" "$1" --wait -t "$2" -F "$chain" 2>/dev/null &&
             say "removed the rules of $chain from that table"
     done
 }
 
-# print_chain_removals PATTERN: turn saved rules into commands that delete these chains, and the jumps to them.
+# print_chain_removals PATTERN COMMENT_PREFIX: turn saved rules into commands that delete these chains, the jumps to
+# them, and the rules with such a comment. Two of Calico's rules in FORWARD jump to none of its chains.
 print_chain_removals() {
-    awk -v pattern="^($1)\$" '
+    awk -v pattern="^($1)\$" -v prefix="$2" '
+        function is_jump() { return $(NF - 1) ~ /^-[jg]$/ && $NF ~ pattern }
+        function has_comment() { return prefix != "" && index($0, " --comment \"" prefix) }
         /^\*/ { table = $0; count = 0; jumps = "" }
         /^:/ && substr($1, 2) ~ pattern { chains[++count] = substr($1, 2) }
-        $1 == "-A" && $2 !~ pattern && $(NF - 1) ~ /^-[jg]$/ && $NF ~ pattern { jumps = jumps "\n-D" substr($0, 3) }
+        $1 == "-A" && $2 !~ pattern && (is_jump() || has_comment()) { jumps = jumps "\n-D" substr($0, 3) }
         $1 == "COMMIT" && count {
             print table jumps
             for (i = 1; i <= count; i++) print "-F", chains[i]
@@ -112,9 +129,9 @@ remove_tables() {
     done
 }
 
-# Their addresses and routes go with them.
+# remove_interfaces PATTERN: their addresses and routes go with them.
 remove_interfaces() {
-    for interface in $(attempt ip -o link show | awk -F ': ' '{ print $2 }' | grep -xE "$CLUSTER_INTERFACES"); do
+    for interface in $(attempt ip -o link show | awk -F ': ' '{ print $2 }' | grep -xE "$1"); do
         if has_port_in_use "$interface"; then
             note_leftover "the bridge $interface stays, because something that is not of the cluster uses it"
         else

@@ -13,7 +13,11 @@
 #   left-behind   fingerprints of the files of the join at that moment
 #   taken-back    the window in which the owner took the server back
 #   network-left  a part of the cluster's network could not be removed
+#   calico-left   the removal of the cluster's Calico has begun, and is not complete
+#   owners-routes the routes from before the join that look like Calico's
 #   before-*      the kernel's settings before the kubelet started
+#
+# calico.sh also reads when the files "lending" and "vacated" were written.
 
 PROGRAM_DIR=$ROOT/usr/local/lib/fivespot-host
 COMMAND_LINK=$ROOT/usr/local/bin/fivespot-host

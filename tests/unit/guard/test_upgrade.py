@@ -6,6 +6,8 @@ import pytest
 
 from support.releases import GUARDED_RELEASES, guard_files
 
+from . import calico
+from .network import Network
 from .server import EVENING, HOUR, K0S, SUBNET_FILE, Server
 
 pytestmark = [pytest.mark.contract("B19.8"), pytest.mark.parametrize("server", [K0S], indirect=True)]
@@ -46,3 +48,18 @@ def test_the_network_that_it_leaves_after_a_reset_is_cleared_by_the_next_join(se
     server.reset()
     server.lend(**NEXT_NIGHT)
     assert not server.has(SUBNET_FILE)
+
+
+@pytest.mark.programs
+@pytest.mark.contract("B19.12")
+@pytest.mark.usefixtures("cluster")
+def test_the_calico_of_its_night_is_cleared_by_the_next_join(server: Server, network: Network) -> None:
+    before = calico.traces(server, network)
+    calico.start(server, network)
+    server.command("take-back")
+    server.reset()
+    # k0s's reset removes these two, and an operator's clean-up may.
+    server.run(f"rm .{calico.TOKEN} .{calico.CONFIGURATION}")
+    server.wait(10)
+    server.lend(**NEXT_NIGHT)
+    assert calico.traces(server, network) == before
