@@ -152,6 +152,8 @@ def test_the_owners_page_shows_what_status_prints(server: Server) -> None:
         return server.command(line.removeprefix("fivespot-host ")).output.replace(str(server.root), "").rstrip()
 
     replay_section(page, "The guard", run)
+    # The join and the service wake in the same second, so the join takes a second more or less.
+    server.wait_until(EVENING + 60)
     server.command("take-back")
     server.reset()
     compare_text(page, "After you have taken the server back", server.command("status").output)
