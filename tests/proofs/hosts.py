@@ -8,7 +8,7 @@ from concurrent.futures import ThreadPoolExecutor
 from itertools import product
 from typing import NamedTuple
 
-from e2e.nights import cases
+from e2e.nights import cases, health_check
 from e2e.nights.night import Case, Outcome, play_night
 from e2e.nights.outage import Down
 from testhosts import Distribution, unavailable
@@ -38,6 +38,7 @@ _WITHOUT_OUTAGE = (
 _CLOCKS = (cases.right_clock, cases.clock_two_hours_ahead, cases.clock_two_hours_behind)
 """A wrong clock matters most when the host can ask nobody for the time."""
 _NIGHTS = (
+    _Night("health-check", list(product(health_check.CASES, [Distribution.KUBEADM])), Down.API_SERVER),
     _Night("kubeadm", [(case, Distribution.KUBEADM) for case in (*_WITHOUT_OUTAGE, cases.reclaimed_while_cut_off)]),
     _Night("api-server", list(product(_CLOCKS, Distribution)), Down.API_SERVER),
     _Night("k0s", [(case, Distribution.K0S) for case in (*_WITHOUT_OUTAGE, cases.beside_the_owners_pods)]),
