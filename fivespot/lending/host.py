@@ -222,7 +222,12 @@ def left_in_doubt(evidence: HostStatus, now: datetime) -> UnconfirmedHandback:
 
 def _escalate_silent_handback(handback: UnconfirmedHandback, facts: HostFacts) -> UnconfirmedHandback:
     """Stop relying on a silent guard if the server is wanted back before its time. No Machine is left to tell it."""
-    if handback.stop_time is None or facts.due_back is None or handback.stop_time <= max(facts.due_back, facts.now):
+    if handback.stop_time is None:
+        return handback
+    # Once this name lends another server, it no longer hears who wants that one back.
+    abandoned = facts.machine is not None and is_on_former_server(facts.machine, read_server(handback.server))
+    due_back = facts.now if abandoned else facts.due_back
+    if due_back is None or handback.stop_time <= max(due_back, facts.now):
         return handback
     return replace(handback, reason=Reason.NO_RECEIPT.value, stop_time=None, silent_since=None)
 

@@ -13,6 +13,8 @@ from typing import Final
 from fivespot.api import names
 from fivespot.views.wording import length
 
+UNREACHABLE: Final = "the server is off or unreachable"
+
 _PROVIDER_ERROR: Final = re.compile(r"\w+ \S+ is not provisioned, and its provider says: (?P<error>.*)")
 _CAUSES: Final = {
     r"failed to run command.*exited with status (\d+)": "a command of the join fails on the server, with status {}",
@@ -23,7 +25,7 @@ _CAUSES: Final = {
     r"failed to connect to host.*no such host": "the server's name is not found in DNS",
     r"failed to connect to host.*connection refused": "nothing listens on the server's SSH port",
     r"failed to connect to host.*(?:timeout|timed out|no route to host|unreachable)|cannot be reached over SSH": (
-        "the server is off or unreachable"
+        UNREACHABLE
     ),
 }
 """The steps are those of k0smotron's ssh_provisioner.go, and what follows them comes from Go's net and ssh packages."""

@@ -11,7 +11,7 @@ from fivespot.lending.health import Health
 from fivespot.lending.host_status import UnconfirmedHandback
 from fivespot.lending.problems import Code, Problem
 from fivespot.lending.servers import Server, read_server
-from fivespot.views.plain_words import plain
+from fivespot.views.plain_words import UNREACHABLE, plain
 from fivespot.views.urgency import Urgency, urgency_of
 
 _WORDS: Final = {
@@ -67,12 +67,21 @@ def told_troubles(health: Health) -> list[Problem]:
         if troubles[0].reason == NOT_READY_IN_TIME:
             troubles.remove(stalled)
             troubles[0] = troubles[0]._replace(message=stalled.message)
+        elif is_silent_node(health, troubles[0]):
+            troubles.remove(stalled)
     return sorted(troubles, key=lambda each: min(urgency_of(each), Urgency.FAULT))
 
 
 def is_silent_node(health: Health, problem: Problem) -> bool:
     """Whether a node is lost because its guarded server is silent. Cluster API's conditions add nothing to that."""
-    return problem.reason == NODE_LOST and health.guard is not None and health.guard.silent
+    if problem.reason != NODE_LOST:
+        return False
+    if health.guard is not None and health.guard.silent:
+        return True
+    # After a replacement the silence is that of a hand-back, and the new Machine's join may show that it has ended.
+    doubt, failure = health.problem(Code.NOT_CONFIRMED), health.problem(Code.FAILED)
+    replaced = doubt is not None and problem.message in doubt.message
+    return replaced and (failure is None or plain(failure.message) == UNREACHABLE)
 
 
 def changed_host_id(handback: UnconfirmedHandback, server: Server | None) -> str:

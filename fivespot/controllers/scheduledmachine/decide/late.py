@@ -23,7 +23,7 @@ from fivespot.contract.late import (
 from fivespot.lending.cluster_api import Known
 from fivespot.lending.controls import HOLD, PAUSE, STOP, Drain, Want
 from fivespot.lending.deadline import SLACK, DeadlineCause, DeadlineState, planned_deadline
-from fivespot.lending.host import NO_EVIDENCE
+from fivespot.lending.host import NO_EVIDENCE, Host, describe_doubt
 from fivespot.lending.silence import describe_silence, describe_teardown, runs_no_jobs_after, teardown_due
 from fivespot.lending.status import read_instant
 from fivespot.runtime import Condition
@@ -212,10 +212,9 @@ def _judge_start(snapshot: Snapshot, plan: Plan) -> Timeliness:
     now = whole_second(snapshot.now)
     since = min(stored.start_requested or _unready_since(snapshot) or now, now)
     if _was_lost(snapshot, plan) or stored.late_reason == NODE_LOST:
-        message = f"the machine was ready, and has not been since {rfc3339(since)}"
-        if (evidence := snapshot.host.evidence) is not None and evidence.silent:
-            message = f"the server {describe_silence(evidence)}"
-        return Timeliness(Condition(LATE, "True", NODE_LOST, message), start_requested=since)
+        return Timeliness(
+            Condition(LATE, "True", NODE_LOST, _describe_loss(snapshot.host, since)), start_requested=since
+        )
     due = since + (snapshot.spec.ready_timeout or snapshot.ready_timeout)
     if snapshot.now < due:
         return Timeliness(due=due, start_requested=since)
@@ -224,6 +223,15 @@ def _judge_start(snapshot: Snapshot, plan: Plan) -> Timeliness:
         return Timeliness(_still_late(snapshot, NOT_READY_IN_TIME), start_requested=since)
     message = f"the machine has been wanted since {rfc3339(since)}, and was to be ready by {rfc3339(due)}"
     return Timeliness(Condition(LATE, "True", NOT_READY_IN_TIME, message), start_requested=since)
+
+
+def _describe_loss(host: Host, since: datetime) -> str:
+    if host.evidence is not None and host.evidence.silent:
+        return f"the server {describe_silence(host.evidence)}"
+    if replaced := [each for each in host.unconfirmed if each.silent and since <= each.since]:
+        # These are the words of condition HostVacated, so that views show the two as one problem.
+        return describe_doubt(replaced[-1])
+    return f"the machine was ready, and has not been since {rfc3339(since)}"
 
 
 def _kept_down(snapshot: Snapshot, plan: Plan) -> bool:

@@ -9,6 +9,7 @@ import itertools
 import re
 from contextlib import AsyncExitStack
 from datetime import datetime, timedelta
+from functools import partial
 
 import pytest
 from structlog.testing import capture_logs
@@ -27,6 +28,7 @@ from fivespot.testing.system import EmbeddedSystem
 from fivespot.testing.virtual_time import VirtualTimeLoop
 from fivespot.views.summaries import summarize_machine
 from simulation.fleet import SCHEDULED_MACHINES
+from support.health_check import health_check
 from support.page import shown
 from support.ui_fleet import HOURS
 
@@ -88,6 +90,9 @@ class Lab:
 
     def until(self, minute):
         self.rig.wait((self.start + timedelta(minutes=minute) - self.call(self.rig.cluster.clock.now)).total_seconds())
+
+    def check_health(self, timeout):
+        self.rig.do(self._stack.enter_async_context(self.rig.cluster.manager(partial(health_check, timeout=timeout))))
 
     def stop_manager(self):
         self.rig.do(self._stack.aclose())
@@ -406,3 +411,25 @@ def test_a_former_name_shows_the_latest_receipt_and_says_who_lends_the_server_wi
     assert "bench" in rig.run(remedy).stdout
     lab.until(24)
     assert lab.desk.find() is None
+
+
+@pytest.mark.contract("B18.17")
+def test_a_server_that_is_off_stays_one_problem_when_a_health_check_replaces_its_machine(rig, lab):
+    def told():
+        [finding] = lab.doctor()["findings"]
+        hosts = rig.run("why sms/lab").stdout.partition("Hosts")[2].partition("Schedule")[0]
+        return [" ".join(text.split()) for text in (finding["problem"], hosts, rig.run("why --all").stdout)]
+
+    lab.lend(guarded=True)
+    lab.check_health(timeout=60)
+    lab.call(lab.host.fail, "cut off")
+    for minute in (6, 7.5, 10):
+        lab.until(minute)
+        assert all(text.count("silent") == 1 and ";" not in text for text in told()), (minute, told())
+    assert lab.desk.status["replacements"]["count"] == 1
+
+    # A join that fails for another cause is news.
+    lab.call(lab.host.take_back)
+    lab.call(lab.host.recover)
+    lab.until(14)
+    assert all("taken this host back" in text for text in told()), told()
