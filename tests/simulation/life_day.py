@@ -96,7 +96,7 @@ class LifeDay:
         async with (
             self._cluster as cluster,
             self._system as system,
-            self._messages(),
+            self._bystanders(),
             asyncio.TaskGroup() as self._tasks,
         ):
             await cluster.install(*_definitions())
@@ -114,8 +114,8 @@ class LifeDay:
                 await self._restore_by_day(*self._night_backup)
             await self._attend(False)
 
-    def _messages(self):
-        """Return the scope in which the messages run. Only days with hosts have them."""
+    def _bystanders(self):
+        """Return the scope in which the messages and the health check run. Only days with hosts have them."""
         return nullcontext()
 
     async def _begin(self):

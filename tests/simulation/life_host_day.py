@@ -1,19 +1,22 @@
 """A day in the life of lent servers that go on running when a clean-up misses them, with and without the guard.
 
 It is the day of the same seed, on servers that also fail, are taken back and are replaced, and with the messages.
-``life_host_rules.py`` judges it.
+Most days also have the manual's MachineHealthCheck, often with a shorter timeout. ``life_host_rules.py`` judges it.
 """
 
 from __future__ import annotations
 
 from collections import defaultdict
+from contextlib import asynccontextmanager, nullcontext
 from dataclasses import replace
+from functools import partial
 from random import Random
 
 from fivespot.contract.history import read_history
 from fivespot.lending.health import health_of
 from fivespot.lending.status import Status
 from fivespot.testing.system import EmbeddedSystem
+from support.health_check import health_check
 
 from .histories import History
 from .life_day import LifeDay
@@ -31,7 +34,7 @@ _SERVERS = (Server("a.example"), Server("b.example"))
 
 
 class HostDay(LifeDay):
-    def __init__(self, seed, *, deletions=True, edits=True):
+    def __init__(self, seed, *, deletions=True, edits=True, checks=True):
         super().__init__(seed, deletions=deletions)
         self._chance = Random(f"hosts {seed}")
         for side, terms in self._terms.items():
@@ -42,8 +45,11 @@ class HostDay(LifeDay):
         # Edits have their own source of chance, so that a day can be played without them.
         self._edits = Random(f"addresses {seed}")
         self.plan.incidents.extend(self._draw_edits() if edits else ())
+        self._checks = Random(f"health check {seed}")
+        self._check_timeout = self._checks.choice((None, None, 20, 20, 100, 300)) if checks else None
+        self.plan.incidents.extend(self._draw_silences() if self._check_timeout else ())
         self._addresses = [server.address for server in _SERVERS]
-        self.log[:] = [str(self.plan), *map(str, self.plan.sides)]
+        self.log[:] = [str(self.plan), *map(str, self.plan.sides), f"health check: {self._check_timeout}"]
         self._servers = NotedHosts(self.notes)
         self._system = EmbeddedSystem(self._cluster, family=FAMILY, hosts=self._servers)
         self._claims = defaultdict(History)
@@ -67,8 +73,22 @@ class HostDay(LifeDay):
             _, close = next(iter(self.plan.sides[0].windows))
             yield Incident(close - edits.randint(100, 600) + 0.75, "lose_server", edits.choice((200, 700, 900)))
 
-    def _messages(self):
-        return Recipients(self._cluster, self._receive).open()
+    def _draw_silences(self):
+        """Yield a loss of one server or of all early in each window, and often somebody who then wants one back."""
+        checks = self._checks
+        for opening, _ in self.plan.sides[0].windows:
+            at = opening + checks.randint(60, 150) + 0.125
+            lasts = min(self._check_timeout + checks.choice((60, 200, 400, 1500)), END - 200 - at)
+            yield Incident(at, checks.choice(("fail_host", "cut_off_all")), lasts)
+            if what := checks.choice((None, "reclaim", "book", "take_back_on_host")):
+                yield Incident(at + self._check_timeout + checks.randint(40, 200), what, 300)
+
+    @asynccontextmanager
+    async def _bystanders(self):
+        build = partial(health_check, timeout=self._check_timeout)
+        checker = self._cluster.manager(build, name="health-check") if self._check_timeout else nullcontext()
+        async with Recipients(self._cluster, self._receive).open(), checker:
+            yield
 
     def _receive(self, message):
         self.notes.messages.append(message)
@@ -85,6 +105,10 @@ class HostDay(LifeDay):
     async def fail_host(self, lasts):
         address = self._any_address()
         await self._fail(address, self._chance.choice(("sshd down", "cut off", "off")), lasts)
+
+    async def cut_off_all(self, lasts):
+        for address in self._addresses:
+            await self._fail(address, "cut off", lasts)
 
     async def _fail(self, address, fault, lasts):
         async def switch(on):

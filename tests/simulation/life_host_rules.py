@@ -77,6 +77,7 @@ def judge_hosts(plan, notes, stays, claims, counts):
         rules = _Rules(stay, _member_of(stay, plan, notes, counts), claims[stay.lending.name])
         counts["missed clean-ups"] += stay.removed > stay.lending.gone
         counts[f"stops by the guard: {stay.cause or 'none'}"] += stay.guarded
+        counts["replacements by the health check"] += stay.lending.remediated
         found += (f"host/{check.__name__}: {stay.lending} {what}" for check in rules.checks() for what in check())
     return found
 
@@ -186,6 +187,18 @@ class _Rules:
         for stop in member.bookings.before(self.lending, inf):
             due = Spans([(stop.begin, stop.end)])
             yield stop.begin, self.stay.running & due - self.forgotten(until=member.attended)
+        if self.lending.remediated:
+            yield from self.overruns_without_machine()
+
+    def overruns_without_machine(self):
+        """Yield the same for each stop of a server whose Machine was replaced, under whichever name."""
+        notes, lending = self.member.notes, self.lending
+        unreachable = Spans([(lending.gone, self.member.arriving.first(lending.created))]) & self.stay.running
+        for stop in notes.stops:
+            overrun = unreachable & Spans([(stop.begin, stop.end)]) & Spans.where(notes.attended)
+            if overrun and one_server(stop.server, lending.server):
+                self.counts["stops after a replacement"] += 1
+                yield stop.begin, overrun
 
     def forgotten(self, until):
         """B18.11: the time from each restore, which takes the status away, until a manager has written it again."""

@@ -64,6 +64,7 @@ class Lending:
     :ivar released: when the drain ended.
     :ivar provisioned: its Machine has had a providerID.
     :ivar ended_on_host: when its guard stopped by itself, for the deadline or a take-back.
+    :ivar unhealthy: whether a health check has asked for its replacement.
     """
 
     name: str
@@ -76,6 +77,11 @@ class Lending:
     job: bool = False
     provisioned: bool = False
     ended_on_host: float = inf
+    unhealthy: History[bool] = field(default_factory=History, repr=False, compare=False)
+
+    @property
+    def remediated(self):
+        return self.deleted in Spans.where(self.unhealthy)
 
     def __str__(self):
         return f"{self.name} (from {self.created:.1f})"
@@ -206,6 +212,8 @@ class Notes:
             return
         if plural == "machines" and event.new.decode()["spec"].get("providerID"):
             lending.provisioned = True
+        if plural == "machines":
+            lending.unhealthy.record(at, _is_unhealthy(event.new.decode()))
         going = event.deleted or "deletionTimestamp" in event.new.decode()["metadata"]
         if going and plural == "machines" and lending.deleted == inf:
             lending.deleted = at
@@ -215,6 +223,11 @@ class Notes:
         if not self._objects[name]:
             lending.gone = at
             self.note(at, f"{name}: GONE")
+
+
+def _is_unhealthy(machine):
+    conditions = (machine.get("status") or {}).get("conditions") or ()
+    return any((each["type"], each["status"]) == ("HealthCheckSucceeded", "False") for each in conditions)
 
 
 def _summary(seen):

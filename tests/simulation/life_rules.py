@@ -220,7 +220,8 @@ class Member:
             if not (missed := overdue.lasted(_MINUTE)) or lending.deleted < opening:
                 continue
             # So was one that has been kept since then without being wanted again.
-            wanted_again = Spans([(opening, close)]) & self.attended - self.disabled - self.taken_back - self.blocked
+            unwanted = self.disabled | self.deleting | self.taken_back | self.blocked
+            wanted_again = Spans([(opening, close)]) & self.attended - unwanted
             late_before = self.when(lambda seen: seen.late and seen.late[0] == "True") & Spans([(opening - 1, opening)])
             if late_before and not wanted_again:
                 continue
@@ -352,9 +353,9 @@ class Member:
                 yield f"was deleted at {lending.deleted:.1f} without a cause, or too soon"
 
     def replaceable(self, lending):
-        """B2.10: the time in which a Machine that never started has stalled, and the spec names another server."""
+        """The time in which a Machine is unhealthy (B1.8), or never started and has an outdated address (B2.10)."""
         if lending.provisioned:
-            return Spans(())
+            return Spans.where(lending.unhealthy) - self.held
         stalled = Spans([(lending.created + _STALL - ROUNDING, inf)])
         return (stalled & self.when(lambda seen: seen.server != lending.server)) - self.held
 

@@ -37,25 +37,26 @@ DAYS_WITH_EDITS = {
     6800106: "a late name gets another address while its former server is not confirmed",
     6800124: "a server joins only after it was told as late",
     7800153: "the kill switch ends a drain at once, so that no receipt comes",
+    8300046: "a late name is deleted, and the stop keeps its Machine through the next window",
 }
 
 
 @pytest.mark.contract("B18.1", "B18.3", "B18.5", "B18.8")
 @pytest.mark.parametrize("seed", one_then_long(DAYS))
 def test_the_guarantees_hold_on_the_servers_themselves(seed):
-    HostDay(seed, deletions=False, edits=False).play()
+    HostDay(seed, deletions=False, edits=False, checks=False).play()
 
 
 @pytest.mark.long
 @pytest.mark.parametrize("seed", RARE_DAYS, ids=RARE_DAYS.get)
 def test_the_guarantees_hold_on_a_day_with_a_rare_coincidence(seed):
-    HostDay(seed, edits=False).play()
+    HostDay(seed, edits=False, checks=False).play()
 
 
 @pytest.mark.long
 @pytest.mark.parametrize("seed", DAYS_WITH_EDITS, ids=DAYS_WITH_EDITS.get)
 def test_the_guarantees_hold_on_a_day_with_edited_addresses(seed):
-    HostDay(seed).play()
+    HostDay(seed, checks=False).play()
 
 
 @pytest.mark.parametrize("name", one_then_long(MUTANTS))
@@ -63,27 +64,27 @@ def test_the_rules_detect_a_mutant(name, monkeypatch):
     broken, seed, change = MUTANTS[name]
     monkeypatch.setattr(*change)
     with pytest.raises(AssertionError, match=f"host/{broken}: host-"):
-        HostDay(seed, deletions=False, edits=False).play()
+        HostDay(seed, deletions=False, edits=False, checks=False).play()
 
 
 @pytest.mark.long
 @pytest.mark.contract("G1")
 def test_the_rules_detect_an_old_unconfirmed_handback_that_hides_a_new_one(monkeypatch):
-    day = HostDay(308)
+    day = HostDay(308, checks=False)
     day.play()
     assert day.counts["overruns that need a message"]
 
     doubt = concerns._doubt
     monkeypatch.setattr(concerns, "_doubt", lambda *given: doubt(*given)._replace(topic="any hand-back"))
     with pytest.raises(AssertionError, match="host/no_message: host-"):
-        HostDay(308).play()
+        HostDay(308, checks=False).play()
 
 
 @pytest.mark.long
 @pytest.mark.contract("B18.9")
 def test_the_rules_detect_a_server_that_is_never_lent_again_after_its_guard_has_stopped(monkeypatch):
-    HostDay(7100015, edits=False).play()
+    HostDay(7100015, edits=False, checks=False).play()
 
     monkeypatch.setattr(host, "_window_is_over", lambda evidence, facts: False)
     with pytest.raises(AssertionError, match="server/not_started: host-"):
-        HostDay(7100015, edits=False).play()
+        HostDay(7100015, edits=False, checks=False).play()
