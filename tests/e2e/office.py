@@ -8,6 +8,7 @@ from ipaddress import ip_address, ip_network
 import yaml
 
 from e2e.newcomer import GUIDE, NAMESPACE, newcomer
+from e2e.real_hosts import current_version, failed_job_pods
 from harness.wait import eventually
 from support.doc_pages import read_page
 from testhosts import IMAGE
@@ -90,6 +91,7 @@ class Office:
 
     def night(self):
         """Lend the desk until a Job that has waited for it, and one that comes later, have reached the wiki."""
+        self._evening = current_version(self.api)
         self._create_job("waiting")
         self.user.run("fivespot override set tbss/nights --on --for 2h --reason night")
         pod_range = ip_network(self.until(lambda: self.user.nodes()[self.desk.name]["spec"]["podCIDR"], what="a Node"))
@@ -105,6 +107,7 @@ class Office:
     def morning(self):
         self.user.skip_to_the_drain()
         self.until(lambda: self.user.status()["phase"] == "Inactive", what="the desk is back")
+        assert failed_job_pods(self.api, self._evening) == {}
         self.user.run("fivespot override clear tbss/nights; kubectl delete jobs --all --cascade=foreground")
         # In a real day the Pods of DaemonSets are collected, a minute after their Node.
         self.user.run(f"kubectl delete pods -A --force --field-selector=spec.nodeName={self.desk.name}")
@@ -155,9 +158,7 @@ class Office:
             pods = [
                 pod for pod in self.api.list("v1", "Pod", NAMESPACE) if pod["spec"].get("nodeName") == self.desk.name
             ]
-            # A kubelet rejects a Pod that reaches it before its Node's new label does. Its Job then makes another.
-            admitted = [pod for pod in pods if pod["status"].get("reason") != "NodeAffinity"]
-            states = {pod["metadata"]["name"].partition("-")[0]: pod["status"] for pod in admitted}
+            states = {pod["metadata"]["name"].partition("-")[0]: pod["status"] for pod in pods}
             for name in names:
                 assert states[name]["phase"] == "Running", f"{name}: {states[name]}"
                 assert ip_address(states[name]["podIP"]) in pod_range, f"{name} has {states[name]['podIP']}"

@@ -6,6 +6,7 @@ from functools import partial
 
 from harness.wait import eventually
 from support.log_folder import log_folder
+from testhosts.host import VOLUME
 
 TAINT = {"key": "example.com/lent", "value": "nights", "effect": "NoSchedule"}
 SWITCH = {"apiVersion": "spotschedules.5spot.finos.org/v1alpha1", "kind": "ManualSchedule"}
@@ -29,16 +30,35 @@ def history(api, plural, since):
     return [event["object"] for event in events]
 
 
-def bind_claim(api, claim, volume):
-    """The control plane runs no controller that binds volumes."""
-    reference = {field: claim["metadata"][field] for field in ("namespace", "name", "uid")}
-    api.patch("v1", "PersistentVolume", volume, None, {"spec": {"claimRef": reference}})
-    api.patch_status("v1", "PersistentVolume", volume, None, {"phase": "Bound"})
-    of_claim = ("v1", "PersistentVolumeClaim", reference["name"], reference["namespace"])
-    completed = {"annotations": {"pv.kubernetes.io/bind-completed": "yes"}}
-    api.patch(*of_claim, {"metadata": completed, "spec": {"volumeName": volume}})
-    # Without a capacity, the kubelet would try to expand the volume.
-    api.patch_status(*of_claim, {"phase": "Bound", "capacity": claim["spec"]["resources"]["requests"]})
+def current_version(api):
+    return api.request("GET", "/api/v1/pods")["metadata"]["resourceVersion"]
+
+
+def failed_job_pods(api, since):
+    """The status of each Pod that has used up a retry of its Job since a resourceVersion, also by being rejected."""
+
+    def was_disrupted(pod):
+        conditions = pod["status"].get("conditions", ())
+        return any((each["type"], each["status"]) == ("DisruptionTarget", "True") for each in conditions)
+
+    of_jobs = [pod for pod in history(api, "pods", since) if "job-name" in pod["metadata"].get("labels", {})]
+    assert of_jobs
+    failed = [pod for pod in of_jobs if pod["status"]["phase"] == "Failed" and not was_disrupted(pod)]
+    return {pod["metadata"]["name"]: pod["status"] for pod in failed}
+
+
+def provide_volume(cluster):
+    """Offer a volume of the manual's storage class, and return its folder."""
+    spec = {
+        "storageClassName": "nfs",
+        "capacity": {"storage": "1Gi"},
+        "accessModes": ["ReadWriteMany"],
+        "hostPath": {"path": VOLUME},
+    }
+    cluster.plane.api.create(
+        {"apiVersion": "v1", "kind": "PersistentVolume", "metadata": {"name": "nfs"}, "spec": spec}
+    )
+    return cluster.hosts[0].volume
 
 
 def processes(host):

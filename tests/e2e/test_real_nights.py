@@ -4,7 +4,7 @@ import pytest
 
 from controlplane import select, tally
 from e2e.newcomer import NAMESPACE, newcomer
-from e2e.real_hosts import bind_claim, until
+from e2e.real_hosts import provide_volume, until
 from support.doc_pages import Walkthrough, read_page
 from support.transcript import DOCS, shell, shell_environment
 
@@ -14,7 +14,6 @@ PAGE = DOCS / "guides/run-jobs.md"
 TEAM = "team-a"
 STEPS = 90
 """Instead of the page's 100,000. The first two nights end after a few of them."""
-VOLUME = "/var/lib/train"
 
 
 class Researcher:
@@ -24,9 +23,7 @@ class Researcher:
         home.mkdir()
         plane = administrator.cluster.plane
         administrator.run(f"kubectl create namespace {TEAM}")
-        # The control plane runs no controller that aggregates `edit` from these two.
-        for role in ("system:aggregate-to-edit", "system:aggregate-to-view"):
-            administrator.run(f"kubectl -n {TEAM} create rolebinding {role} --clusterrole={role} --user=ana")
+        administrator.run(f"kubectl -n {TEAM} create rolebinding edit --clusterrole=edit --user=ana")
         kubeconfig = plane.user_kubeconfig(home / "config", "ana", group="researchers", namespace=TEAM)
         self.environment = shell_environment(home, plane.binaries.kubectl, kubeconfig)
         self._home, self._adapted = home, administrator.adapted
@@ -41,29 +38,18 @@ class Researcher:
         return shell(f"kubectl auth can-i {request}", self.environment).returncode == 0
 
 
-def provide_volume(api):
-    """A folder of the one host stands in for NFS."""
-    spec = {
-        "storageClassName": "nfs",
-        "capacity": {"storage": "1Gi"},
-        "accessModes": ["ReadWriteMany"],
-        "hostPath": {"path": VOLUME},
-    }
-    api.create({"apiVersion": "v1", "kind": "PersistentVolume", "metadata": {"name": "train"}, "spec": spec})
-    bind_claim(api, api.get("v1", "PersistentVolumeClaim", "train", TEAM), "train")
-
-
 @pytest.mark.timeout(1500)
 def test_the_job_saves_at_each_drain_and_finishes_in_its_third_night_without_repeating_a_step(tmp_path):
     with newcomer(tmp_path) as administrator:
-        api, host = administrator.api, administrator.host
+        api = administrator.api
         administrator.follow("3.")
         administrator.wait_until_connected()
         administrator.follow("4.")
-        host.run(f"mkdir {VOLUME}; touch {VOLUME}/log")
+        log_file = provide_volume(administrator.cluster) / "log"
+        log_file.touch()
 
         def log():
-            return host.run(f"cat {VOLUME}/log").splitlines()
+            return log_file.read_text().splitlines()
 
         def job_status():
             return api.get("batch/v1", "Job", "train", TEAM)["status"]
@@ -80,7 +66,6 @@ def test_the_job_saves_at_each_drain_and_finishes_in_its_third_night_without_rep
         assert not any(ana.may(f"get {kind} -n {NAMESPACE}") for kind in ("scheduledmachines", "secrets"))
         ana.follow("When the servers come")
         ana.follow("A Job")
-        provide_volume(api)
 
         for night in (1, 2, 3):
             ana.follow("Why a Job waits")
@@ -94,7 +79,8 @@ def test_the_job_saves_at_each_drain_and_finishes_in_its_third_night_without_rep
 
         lines = log()
         assert [line for line in lines if line.startswith("step")] == [f"step {n}" for n in range(1, STEPS + 1)]
-        assert [line.split()[0] for line in lines if not line.startswith("step")] == ["saved", "saved", "finished"]
+        events = [line.split()[0] for line in lines if not line.startswith("step")]
+        assert events == ["saved", "saved", "finished"]
         assert "failed" not in job_status(), "a drain has used up a retry"
 
         until(lambda: not api.list("v1", "Pod", TEAM), what="the Pods have gone with their Node, as the page says")

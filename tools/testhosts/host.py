@@ -21,6 +21,9 @@ from .network import LOOPBACK, Relay, connected, socket_in
 from .programs import UNSHARE
 from .ssh import make_key
 
+VOLUME = "/srv/volume"
+"""All hosts of a cluster can write to this folder, which stands in for NFS."""
+
 _ASSEMBLE = Path(__file__).with_name("files") / "assemble"
 _SSH_PORT = 22
 _HTTPS_PORT = 443
@@ -78,7 +81,9 @@ class Host:
         self._folder = folder / self.name
         self.distribution = distribution
         self.is_on = False
-        arguments = (_ASSEMBLE, self._folder, programs, self.name, self.address, distribution, *shared)
+        self.volume = folder / "volume"
+        """Where this machine has ``VOLUME``."""
+        arguments = (_ASSEMBLE, self._folder, programs, self.name, self.address, distribution, self.volume, *shared)
         log = folder / f"{self.name}.log"
         self._hardware = Child(self.name, [*UNSHARE, "sh", *map(str, arguments)], log=log, watchdog=watchdog)
         self.child = Child(self.name, [], log=log, watchdog=watchdog)
@@ -88,6 +93,7 @@ class Host:
         keys = self._folder / "etc" / "ssh"
         keys.mkdir(parents=True)
         (self._folder / "mount").mkdir()
+        self.volume.mkdir(exist_ok=True)
         make_key(self._programs, keys / "host_key")
         shutil.copy(self._key.with_suffix(".pub"), keys / "authorized_keys")
         with contextlib.ExitStack() as stack:
@@ -145,6 +151,20 @@ class Host:
     def reconnect(self) -> None:
         """Let packets pass again."""
         self.run("nft delete table ip cut_off")
+
+    def suspend(self) -> None:
+        """Freeze the host without warning, until ``wake``."""
+        self.cut_off()
+        self._signal_all("STOP")
+
+    def wake(self) -> None:
+        """Let every process go on where it was."""
+        self._signal_all("CONT")
+        self.reconnect()
+
+    def _signal_all(self, signal: str) -> None:
+        # The host's /proc has an entry "self" only for processes of its PID namespace, which confines the signal.
+        self.run(f"grep -q /opt/host/boot /proc/1/cmdline; test -e /proc/self/ns; kill -{signal} -1")
 
     def set_clock(self, *, ahead: int) -> None:
         """Make the clock wrong by some seconds, for the programs that start from now on.

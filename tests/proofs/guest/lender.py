@@ -13,7 +13,6 @@ import yaml
 
 from controlplane import select
 from e2e.newcomer import GUIDE, zone_with_office_hours
-from e2e.real_hosts import bind_claim
 from fivespot.api import names
 from fivespot.lending.status import Status
 from harness import FLEET_ACCOUNT, SYSTEM_NAMESPACE, ManagerProcess
@@ -80,9 +79,7 @@ class Lender:
             shm_mib=SHM_MIB,
         )
         for manifest in yaml.safe_load_all(manifests):
-            created = self.api.create(manifest)
-            if created["kind"] == "PersistentVolumeClaim":
-                bind_claim(self.api, created, created["spec"]["volumeName"])
+            self.api.create(manifest)
 
     def allocatable_mib(self) -> int:
         """Return the memory that the Node offers to Pods."""
