@@ -16,6 +16,7 @@ from testhosts.programs import IMAGE
 
 GUIDE = DOCS / "guides/existing-cluster.md"
 RECIPE = DOCS / "guides/other-distributions.md"
+NETWORK_CHECK = "examples/network-check.yaml"
 NAMESPACE = "lending"
 CLUSTER_API_USER = "cluster-api"
 INDENT = "\n" + 14 * " "
@@ -42,6 +43,8 @@ class Newcomer:
         self.environment = shell_environment(home, cluster.plane.binaries.kubectl, cluster.admin_conf)
         shutil.copy(cluster.ssh_key, home / "lab-key")
         shutil.copytree(MANIFESTS / "users", home / "manifests/users")
+        (home / NETWORK_CHECK).parent.mkdir()
+        (home / NETWORK_CHECK).write_text((MANIFESTS.parent / NETWORK_CHECK).read_text().replace("busybox:1.37", IMAGE))
         cluster.plane.user_kubeconfig(home / "cluster-api.conf", CLUSTER_API_USER)
         self.name = self.host.name
         self._zone = zone_with_office_hours()
@@ -84,6 +87,13 @@ class Newcomer:
         self.host.run("\n".join(f"{command} || true" for command in clean_up))
         self.follow("2.", RECIPE)
         self.follow("3.", RECIPE)
+
+    def list_hosts(self, *hosts):
+        """Make these test hosts the members of the set."""
+        entries = [
+            {"name": host.name, "infrastructure": {"address": "127.0.0.1", "port": host.ssh_port}} for host in hosts
+        ]
+        self.run(f"kubectl patch sms/lab --type=merge -p '{json.dumps({'spec': {'hosts': entries}})}'")
 
     def run(self, script):
         done = shell(f"set -o pipefail\n{script}", self.environment)

@@ -11,6 +11,8 @@ from e2e.newcomer import CLUSTER_API_USER, block_with, newcomer
 from e2e.real_hosts import until
 from harness import MANIFESTS
 from support.transcript import DOCS
+from testhosts.lan import Lan
+from testhosts.pod_network import FIXED_NETWORK, deploy_pod_network
 from testhosts.tenants import JOB, list_processes, stubborn_pods
 
 pytestmark = [pytest.mark.server, pytest.mark.slow, pytest.mark.usefixtures("hosts_available")]
@@ -60,8 +62,12 @@ def names_of_all_objects(user):
 
 
 def test_the_guide_lends_a_server_twice_and_its_undoing_spares_the_other_node(tmp_path):
-    with newcomer(tmp_path, hosts=2) as user:
+    with newcomer(tmp_path, hosts=2) as user, Lan(user.cluster.plane) as lan:
         lent, own = user.cluster.hosts
+        deploy_pod_network(user.cluster.plane, "iptables")
+        for host in (lent, own):
+            lan.plug_in(host)
+            host.run(f"rm {FIXED_NETWORK}")
         user.cluster.join_by_hand(own)
         user.api.create(stubborn_pods())
         wait_for_stubborn_pod(own)

@@ -8,10 +8,11 @@ from pathlib import Path
 import pytest
 import yaml
 
-from e2e.newcomer import block_with
+from e2e.newcomer import GUIDE, block_with
 from e2e.office import BALANCER, NODE_PORT, office
 from support.releases import guard_files
 from support.transcript import DOCS
+from testhosts.pod_network import FIXED_NETWORK
 
 pytestmark = [
     pytest.mark.server,
@@ -20,6 +21,7 @@ pytestmark = [
     pytest.mark.timeout(1200),
 ]
 
+TROUBLESHOOTING = DOCS / "operate/troubleshooting.md"
 LONG = pytest.mark.long
 NEEDS_LEGACY = pytest.mark.skipif(
     not Path("/proc/net/ip_tables_names").exists(), reason="the kernel has no legacy iptables"
@@ -90,6 +92,35 @@ def test_a_desk_that_the_guard_of_0_6_0_has_left_dirty_works_at_its_next_join(tm
         lab.night()
         lab.morning()
         lab.expect_owner_connected()
+
+
+@LONG
+def test_the_rehearsal_fails_on_a_desk_that_drops_the_tunnel_and_troubleshooting_finds_that_desk(tmp_path):
+    with office(tmp_path, hosts=3) as lab:
+        user, (closed, sound, _permanent) = lab.user, lab.user.cluster.hosts
+        for desk in (closed, sound):
+            lab.lan.plug_in(desk)
+            desk.run(f"rm {FIXED_NETWORK}")
+        closed.run("iptables -A INPUT -p udp --dport 8472 -j DROP")
+        user.follow("4.")
+        user.list_hosts(closed, sound)
+        user.follow("5.")
+        user.run("kubectl wait sm --all --for=condition=MachineReady --timeout=2m")
+
+        check = block_with("network-peer", GUIDE)
+        with pytest.raises(AssertionError, match="timed out"):
+            user.run(check)
+        rows = user.run(block_with("app=network-check", TROUBLESHOOTING)).splitlines()[1:]
+        assert {row.split()[6]: row.split()[1] for row in rows} == {closed.name: "0/1", sound.name: "1/1"}
+        assert "8472" in closed.run("nft list ruleset")
+
+        closed.run("iptables -I INPUT -p udp --dport 8472 -j ACCEPT")
+        user.run(check)
+
+        user.run(user.adapted(block_with('"enabled": false', TROUBLESHOOTING)))
+        lab.until(lambda: user.status()["phase"] == "Disabled", what="the desk has left the cluster")
+        assert sound.name in user.nodes()
+        user.run(block_with("network-check.yaml", TROUBLESHOOTING))
 
 
 def lend_with_kubeadm(user):

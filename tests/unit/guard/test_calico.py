@@ -6,6 +6,9 @@ from contextlib import contextmanager
 
 import pytest
 
+from e2e.newcomer import block_with
+from support.transcript import DOCS
+
 from . import calico
 from .calico import CONFIGURATION, MICROK8S, NODENAME, TOKEN, traces
 from .kernel import Process
@@ -63,6 +66,15 @@ def test_it_goes_only_after_the_reset_and_the_firewall_is_the_owners_again(serve
     assert traces(server, network) == before
     assert server.has(CONFIGURATION)
     assert not reports_leftovers(server)
+
+
+def test_troubleshooting_repairs_a_firewall_that_was_saved_at_night(server, network, before):
+    repair = block_with("rules.v[46]", DOCS / "operate/troubleshooting.md")
+    network.run(f"iptables-save >{server.root}/rules.v4; ip6tables-save >{server.root}/rules.v6")
+    hand_back(server)
+    network.run(repair.removeprefix("sudo ").replace("/etc/iptables", str(server.root)))
+    network.run(f"iptables -F; iptables-restore {server.root}/rules.v4; ip6tables-restore {server.root}/rules.v6")
+    assert traces(server, network) == before
 
 
 def test_other_routes_of_the_night_stay(server, network, before):
