@@ -214,10 +214,9 @@ class _ComingControls:
 
     def _surroundings_at(self, at: datetime) -> Surroundings:
         surroundings = self._situation.surroundings
-        for other_name in self._situation.other_names:
-            ruling = ruling_at(at, other_name)
-            if ruling.cause.blocks_server:
-                return replace(surroundings, taken_back=True, taken_back_at_once=not ruling.grace)
+        rulings = (ruling_at(at, other_name) for other_name in self._situation.other_names)
+        if blocks := [ruling for ruling in rulings if ruling.cause.blocks_server]:
+            return replace(surroundings, taken_back=True, taken_back_at_once=not all(each.grace for each in blocks))
         return surroundings
 
 

@@ -258,10 +258,11 @@ class ServerUsers:
 
 
 def _with_claim(found: Others, claim: Claim, now: datetime) -> Others:
-    """Add the block and the first booking of another name of a server."""
+    """Add the block and the first booking of another name of a server. Of several blocks, the fastest counts."""
+    blocks = filter(None, (found.taken_back, _taken_back(claim, now)))
     return msgspec.structs.replace(
         found,
-        taken_back=found.taken_back or _taken_back(claim, now),
+        taken_back=min(blocks, key=lambda block: (not block.at_once, block.limited), default=None),
         booking=earlier(found.booking, first_of(claim.controls.reclaims, now, claim.name.key.name)),
     )
 

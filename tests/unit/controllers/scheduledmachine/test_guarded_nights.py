@@ -712,3 +712,17 @@ async def test_after_a_pause_past_the_hosts_time_only_a_server_without_a_receipt
         await night.until(26.2)
         assert night.rig.state("Late") == (("True", "HandbackOverdue") if fault else None)
         assert ("HandbackOverdue" in night.warnings) is bool(fault)
+
+
+@pytest.mark.contract("B15.3")
+@pytest.mark.parametrize(("reclaimed", "killed"), ["ab", "ba"])
+async def test_a_kill_switch_under_a_third_name_ends_the_grace_period_of_a_reclaim(reclaimed, killed):
+    async with lent(gracefulShutdownTimeout="5m") as night:
+        for name in (reclaimed, killed):
+            night.lend(name, (60, 80))
+        night.rig.named(reclaimed).annotate({"5spot.finos.org/reclaim": ""})
+        await night.until(4)
+        assert night.host.running
+        night.rig.named(killed).edit(killSwitch=True)
+        await night.until(5)
+        assert not night.host.running
