@@ -78,10 +78,10 @@ class HostDay(LifeDay):
         checks = self._checks
         for opening, _ in self.plan.sides[0].windows:
             at = opening + checks.randint(60, 150) + 0.125
-            lasts = min(self._check_timeout + checks.choice((60, 200, 400, 1500)), END - 200 - at)
+            lasts = min(self._check_timeout + checks.choice((60, 200, 700, 1500)), END - 200 - at)
             yield Incident(at, checks.choice(("fail_host", "cut_off_all")), lasts)
-            if what := checks.choice((None, "reclaim", "book", "take_back_on_host")):
-                yield Incident(at + self._check_timeout + checks.randint(40, 200), what, 300)
+            if what := checks.choice((None, "reclaim", "reclaim", "book", "take_back_on_host")):
+                yield Incident(at + self._check_timeout + checks.randint(60, 300), what, 300)
 
     @asynccontextmanager
     async def _bystanders(self):

@@ -88,3 +88,18 @@ def test_the_rules_detect_a_server_that_is_never_lent_again_after_its_guard_has_
     monkeypatch.setattr(host, "_window_is_over", lambda evidence, facts: False)
     with pytest.raises(AssertionError, match="server/not_started: host-"):
         HostDay(7100015, edits=False, checks=False).play()
+
+
+@pytest.mark.contract("B18.17")
+@pytest.mark.parametrize("seed", one_then_long([13, 31, 54]))
+def test_the_guarantees_hold_for_a_server_that_is_wanted_back_after_a_health_check_has_replaced_it(seed):
+    day = HostDay(seed)
+    day.play()
+    assert day.counts["stops after a replacement"]
+
+
+@pytest.mark.long
+def test_the_rules_detect_a_manager_that_still_relies_on_the_guard_of_such_a_server(monkeypatch):
+    monkeypatch.setattr(host, "_escalate_silent_handback", lambda handback, facts: handback)
+    with pytest.raises(AssertionError, match="host/no_message: host-"):
+        HostDay(13).play()
