@@ -55,7 +55,16 @@ show_vacated() {
     recall ended
     echo "Yours. The last guarded lending ended on $(local_time "$1") ($fact)."
     load_lending
+    if may_join_again; then
+        echo "The window may still be open, so the server can join again at any moment."
+        echo "To keep it until the next window, run: sudo $COMMAND_LINK take-back"
+    fi
     show_leftovers
+}
+
+# A Node that went without a drain may have been replaced, and the new Machine then waits for this server.
+may_join_again() {
+    recall ended && [ "$fact" = removed ] && ! recall taken-back && read_clock && ! stops_by "$now"
 }
 
 show_leftovers() {
@@ -80,7 +89,7 @@ show_leftovers() {
 take_back() {
     need_root
     # Shortly before an opening, "Yours" alone would promise too much.
-    echo "A take-back ends only a lending that has begun. The server joins again when the next window opens."
+    echo "A take-back covers only a window in which the server has joined. It joins again in the next window."
     echo "To keep it for longer, take it back on the owners' web page, or ask the operator to reclaim it."
     if load_lending; then
         mkdir -p "$RUN_DIR"

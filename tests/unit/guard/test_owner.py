@@ -157,3 +157,22 @@ def test_the_owners_page_shows_what_status_prints(server: Server) -> None:
     server.command("take-back")
     server.reset()
     compare_text(page, "After you have taken the server back", server.command("status").output)
+
+
+@pytest.mark.contract("B19.9")
+@pytest.mark.parametrize("ending", ["take-back", "stop time"])
+def test_status_offers_a_take_back_while_a_replacement_may_still_join(server: Server, ending: str) -> None:
+    server.lend(EVENING + 2 * HOUR)
+    server.wait(35)
+    server.api.node = None
+    server.reboot(off_for=HOUR)
+    server.wait(10)
+    status = server.command("status")
+    assert (status.code, "take-back" in status.output) == (0, True)
+
+    if ending == "take-back":
+        server.command("take-back")
+        assert server.bootstrap(lending="b2").code == 179
+    else:
+        server.reboot(off_for=HOUR)
+    assert "take-back" not in server.command("status").output
