@@ -104,10 +104,13 @@ def test_the_rehearsal_fails_on_a_desk_that_drops_the_tunnel_and_troubleshooting
         closed.run("iptables -A INPUT -p udp --dport 8472 -j DROP")
         user.follow("4.")
         user.list_hosts(closed, sound)
+        check = block_with("network-peer", GUIDE)
+        # No server is lent yet, so nothing is checked.
+        with pytest.raises(AssertionError, match="timed out"):
+            user.run(check.replace("=1m", "=5s"))
         user.follow("5.")
         user.run("kubectl wait sm --all --for=condition=MachineReady --timeout=2m")
 
-        check = block_with("network-peer", GUIDE)
         with pytest.raises(AssertionError, match="timed out"):
             user.run(check)
         rows = user.run(block_with("app=network-check", TROUBLESHOOTING)).splitlines()[1:]
