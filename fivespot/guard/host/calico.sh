@@ -12,12 +12,12 @@ CALICO_INTERFACES='vxlan(-v6)?[.]calico'
 CALICO_PROTOCOL=80
 
 clear_calico() {
-    if written_while_lent "$CALICO_TOKEN"; then remove_files "$CALICO_TOKEN"; fi
-    calico_is_ours || return 0
     if calico_agent_runs; then
-        note_leftover "Calico's network stays as it is, because this server runs a Calico of its own"
+        ! calico_is_ours || note_leftover "Calico's files and network stay, because this server runs its own Calico"
         return
     fi
+    if written_while_lent "$CALICO_TOKEN"; then remove_files "$CALICO_TOKEN"; fi
+    calico_is_ours || return 0
     # The file has to go even if the rest fails, so a second try needs another proof.
     remember_until_boot calico-left yes
     remove_files "$CALICO_NODENAME"

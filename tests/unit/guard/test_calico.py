@@ -70,6 +70,7 @@ def test_it_goes_only_after_the_reset_and_the_firewall_is_the_owners_again(serve
 
 def test_troubleshooting_repairs_a_firewall_that_was_saved_at_night(server, network, before):
     repair = block_with("rules.v[46]", DOCS / "operate/troubleshooting.md")
+    network.run("iptables -t nat -N KUBE-SERVICES; iptables -t nat -A OUTPUT -j KUBE-SERVICES")
     network.run(f"iptables-save >{server.root}/rules.v4; ip6tables-save >{server.root}/rules.v6")
     hand_back(server)
     network.run(repair.removeprefix("sudo ").replace("/etc/iptables", str(server.root)))
@@ -185,6 +186,16 @@ def test_the_owners_stopped_calico_stays_on_a_cluster_without_calico(server, net
     assert not reports_leftovers(server)
     server.lend(**NEXT_NIGHT)
     assert traces(server, network) == owners
+
+
+def test_a_token_that_the_owners_running_calico_renews_at_night_stays(server, network):
+    calico.start(server, network)
+    server.start(Process("calico-node"))
+    server.lend()
+    server.write(TOKEN, "renewed")
+    hand_back(server)
+    assert server.has(TOKEN)
+    assert not reports_leftovers(server)
 
 
 def test_the_owners_host_protection_stays_although_it_started_at_night(server, network):
