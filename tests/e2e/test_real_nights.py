@@ -80,7 +80,7 @@ def test_the_job_saves_at_each_drain_and_finishes_in_its_third_night_without_rep
         lines = log()
         assert [line for line in lines if line.startswith("step")] == [f"step {n}" for n in range(1, STEPS + 1)]
         events = [line.split()[0] for line in lines if not line.startswith("step")]
-        assert events == ["loaded", "saved", "loaded", "saved", "loaded", "finished"]
+        assert events == [*3 * ["loaded", "saved"], "finished"]
         assert "failed" not in job_status(), "a drain has used up a retry"
 
         until(lambda: not api.list("v1", "Pod", TEAM), what="the Pods have gone with their Node, as the page says")

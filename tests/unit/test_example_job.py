@@ -62,10 +62,11 @@ def test_only_the_two_highest_checkpoints_stay(start, tmp_path):
     assert {file.name for file in tmp_path.iterdir()} == {"log", "step-9", "step-12"}
 
 
-def test_a_checkpoint_that_cannot_be_written_does_not_count(start):
+def test_a_checkpoint_that_cannot_be_written_does_not_count(start, tmp_path):
     start().work(4).evict()
     assert start("sync() { return 1; }\n").work(4).evict() == 1
     assert start().loaded == 5
+    assert {file.name for file in tmp_path.iterdir()} == {"log", "step-5"}
 
 
 def test_each_index_has_its_own_checkpoints(start):
