@@ -56,7 +56,7 @@ show_vacated() {
     echo "Yours. The last guarded lending ended on $(local_time "$1") ($fact)."
     load_lending
     if may_join_again; then
-        echo "The window may still be open, so the server can join again at any moment."
+        echo "The window may still be open, so the server may join again unless it has been reclaimed or disabled."
         echo "To keep it until the next window, run: sudo $COMMAND_LINK take-back"
     fi
     show_leftovers
@@ -64,7 +64,9 @@ show_vacated() {
 
 # A Node that went without a drain may have been replaced, and the new Machine then waits for this server.
 may_join_again() {
-    recall ended && [ "$fact" = removed ] && ! recall taken-back && read_clock && ! stops_by "$now"
+    recall ended && [ "$fact" = removed ] && ! recall taken-back || return 1
+    read_clock
+    recall stop-at && is_unix_time "$fact" && [ "$now" -lt "$fact" ]
 }
 
 show_leftovers() {

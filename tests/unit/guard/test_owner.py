@@ -176,3 +176,13 @@ def test_status_offers_a_take_back_while_a_replacement_may_still_join(server: Se
     else:
         server.reboot(off_for=HOUR)
     assert "take-back" not in server.command("status").output
+
+
+def test_status_does_not_offer_a_take_back_for_ever_after_a_lending_without_a_stop_time(server: Server) -> None:
+    server.lend()
+    server.wait(35)
+    server.api.node = None
+    server.reboot(off_for=100 * HOUR)
+    server.wait(10)
+    status = server.command("status")
+    assert (status.code, "take-back" in status.output) == (0, False)
