@@ -1,9 +1,13 @@
 # Shows which lent servers reach the Pods of other nodes. Step 7 of docs/guides/existing-cluster.md has the commands.
-# This Pod does not tolerate the taint of lent servers, so it runs on a permanent node.
+# This Pod runs on a permanent node. On a lent one, that server would reach it without the network.
 apiVersion: v1
 kind: Pod
 metadata: {name: network-peer}
 spec:
+  affinity:
+    nodeAffinity:
+      requiredDuringSchedulingIgnoredDuringExecution:
+        nodeSelectorTerms: [{matchExpressions: [{key: node.cluster.x-k8s.io/pool, operator: NotIn, values: [lab]}]}]
   tolerations: [{key: node-role.kubernetes.io/control-plane, operator: Exists}]
   terminationGracePeriodSeconds: 1
   automountServiceAccountToken: false

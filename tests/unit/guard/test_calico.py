@@ -71,11 +71,15 @@ def test_it_goes_only_after_the_reset_and_the_firewall_is_the_owners_again(serve
 def test_troubleshooting_repairs_a_firewall_that_was_saved_at_night(server, network, before):
     repair = block_with("rules.v[46]", DOCS / "operate/troubleshooting.md")
     network.run("iptables -t nat -N KUBE-SERVICES; iptables -t nat -A OUTPUT -j KUBE-SERVICES")
+    network.run(publish_port("k8s-pod-network", 9100))
     network.run(f"iptables-save >{server.root}/rules.v4; ip6tables-save >{server.root}/rules.v6")
     hand_back(server)
     network.run(repair.removeprefix("sudo ").replace("/etc/iptables", str(server.root)))
     network.run(f"iptables -F; iptables-restore {server.root}/rules.v4; ip6tables-restore {server.root}/rules.v6")
-    assert traces(server, network) == before
+    # The chain of the Pod's host port stays, but no rule leads to it.
+    restored = set(traces(server, network))
+    assert restored >= set(before)
+    assert all("CNI-DN-" in line and "-j CNI-DN-" not in line for line in restored - set(before))
 
 
 def test_other_routes_of_the_night_stay(server, network, before):
