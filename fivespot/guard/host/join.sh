@@ -166,8 +166,10 @@ verify_join() {
     if ! load_lending || [ "$lending" != "$1" ]; then refuse 186 "the guard was not armed"; fi
     read_uptime
     give_up_at=$((uptime + CONTACT_WAIT))
+    registered_by=$((uptime + REGISTRATION_WAIT))
     while ! recall ended && [ "$uptime" -lt "$give_up_at" ]; do
-        recall stale-label && return
+        # Any answer of the cluster leaves "stale-label".
+        if recall stale-label && { recall node-uid || [ "$uptime" -ge "$registered_by" ]; }; then return; fi
         sleep 1
         read_uptime
     done

@@ -10,6 +10,8 @@ FAST_PERIOD=900
 FIRST_ANSWER_WAIT=45
 # After this a join is given up, so that a kubelet which somebody sets up later is not taken for its result.
 JOIN_LIMIT=1800
+# The guard notices the deletion of its Node only if it has seen that Node. So a join waits this long for it.
+REGISTRATION_WAIT=30
 # For a reset that has begun to remove files.
 RESET_WAIT=120
 
@@ -57,6 +59,9 @@ await_end() {
 poll() {
     interval=$SLOW_POLL
     if [ -n "$cordoned_at" ] && [ "$asking" = no ] && [ $((uptime - cordoned_at)) -lt "$FAST_PERIOD" ]; then
+        interval=$FAST_POLL
+    fi
+    if [ "$asking" = no ] && ! recall node-uid && [ $((uptime - ${first_asked_at:-0})) -lt "$REGISTRATION_WAIT" ]; then
         interval=$FAST_POLL
     fi
     if [ -z "$asked_at" ] || [ "$uptime" -ge $((asked_at + interval)) ]; then

@@ -238,6 +238,24 @@ def test_a_lending_ends_when_the_server_is_removed_without_a_word(server: Server
     assert_asks_no_more(server)
 
 
+@pytest.mark.contract("B19.4")
+@pytest.mark.parametrize("registers_after", [4, 17])
+def test_a_lending_ends_with_a_node_that_came_after_the_first_request(server: Server, monkeypatch, registers_after):
+    not_found = server.api.answer(404, {"details": {"kind": "nodes"}})
+    tick = server.scripts.tick
+
+    def tick_until_registered():
+        server.api.fault = not_found if server.now < EVENING + registers_after else None
+        tick()
+
+    monkeypatch.setattr(server.scripts, "tick", tick_until_registered)
+    server.api.fault = not_found
+    server.lend()
+    server.api.node = None
+    server.wait(POLL + STOPPING)
+    assert not server.processes
+
+
 @pytest.mark.contract("B19.7")
 def test_the_receipt_is_repeated_until_the_node_is_gone(server: Server) -> None:
     server.lend()
