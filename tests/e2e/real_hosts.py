@@ -6,7 +6,7 @@ from functools import partial
 
 from harness.wait import eventually
 from support.log_folder import log_folder
-from testhosts.host import VOLUME
+from testhosts.volume import ON_HOSTS
 
 TAINT = {"key": "example.com/lent", "value": "nights", "effect": "NoSchedule"}
 SWITCH = {"apiVersion": "spotschedules.5spot.finos.org/v1alpha1", "kind": "ManualSchedule"}
@@ -53,12 +53,12 @@ def provide_volume(cluster):
         "storageClassName": "nfs",
         "capacity": {"storage": "1Gi"},
         "accessModes": ["ReadWriteMany"],
-        "hostPath": {"path": VOLUME},
+        "hostPath": {"path": ON_HOSTS},
     }
     cluster.plane.api.create(
         {"apiVersion": "v1", "kind": "PersistentVolume", "metadata": {"name": "nfs"}, "spec": spec}
     )
-    return cluster.hosts[0].volume
+    return cluster.volume.path
 
 
 def processes(host):

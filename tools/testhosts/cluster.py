@@ -33,6 +33,7 @@ from .network import LOOPBACK, Relay, tunnel
 from .plane import JoinableControlPlane
 from .programs import KUBELET, prepare
 from .ssh import make_key
+from .volume import Volume
 
 Json = dict[str, Any]
 
@@ -102,6 +103,7 @@ class HostCluster:
                 plane.kubectl("scale", "deployment", "--all", "--replicas=0", "--namespace", SYSTEM_NAMESPACE)
             if self._agent:
                 deploy_agent(plane)
+            self.volume = stack.enter_context(Volume(plane.folder, plane.watchdog))
             for number, distribution in enumerate(self._distributions, start=1):
                 host = Host(
                     number,
@@ -111,6 +113,7 @@ class HostCluster:
                     api_port=port,
                     folder=plane.folder,
                     watchdog=plane.watchdog,
+                    volume=self.volume,
                     shared=self._shared,
                 )
                 self._say(f"booting {host.name}")

@@ -20,9 +20,7 @@ from controlplane.process import Child, Watchdog, await_ready
 from .network import LOOPBACK, Relay, connected, socket_in
 from .programs import UNSHARE
 from .ssh import make_key
-
-VOLUME = "/srv/volume"
-"""All hosts of a cluster can write to this folder, which stands in for NFS."""
+from .volume import Volume
 
 _ASSEMBLE = Path(__file__).with_name("files") / "assemble"
 _SSH_PORT = 22
@@ -72,6 +70,7 @@ class Host:
         api_port: int,
         folder: Path,
         watchdog: Watchdog,
+        volume: Volume,
         shared: Sequence[Path] = (),
     ) -> None:
         self.name = f"host-{number}"
@@ -81,11 +80,19 @@ class Host:
         self._folder = folder / self.name
         self.distribution = distribution
         self.is_on = False
-        self.volume = folder / "volume"
-        """Where this machine has ``VOLUME``."""
-        arguments = (_ASSEMBLE, self._folder, programs, self.name, self.address, distribution, self.volume, *shared)
+        arguments = (
+            _ASSEMBLE,
+            self._folder,
+            programs,
+            self.name,
+            self.address,
+            distribution,
+            volume.mount_point,
+            *shared,
+        )
         log = folder / f"{self.name}.log"
-        self._hardware = Child(self.name, [*UNSHARE, "sh", *map(str, arguments)], log=log, watchdog=watchdog)
+        command = [*volume.enter, *UNSHARE, "sh", *map(str, arguments)]
+        self._hardware = Child(self.name, command, log=log, watchdog=watchdog)
         self.child = Child(self.name, [], log=log, watchdog=watchdog)
         """The parent of its process 1, while it is on."""
 
@@ -93,7 +100,6 @@ class Host:
         keys = self._folder / "etc" / "ssh"
         keys.mkdir(parents=True)
         (self._folder / "mount").mkdir()
-        self.volume.mkdir(exist_ok=True)
         make_key(self._programs, keys / "host_key")
         shutil.copy(self._key.with_suffix(".pub"), keys / "authorized_keys")
         with contextlib.ExitStack() as stack:
