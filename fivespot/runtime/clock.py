@@ -150,6 +150,7 @@ class ThreadOffload:
     """Runs functions in a limited number of threads. Cancelling the await does not stop a running thread.
 
     :param threads: functions that run at once; further ones wait, and leave the queue when their await is cancelled.
+        From anyio 4.17 on, a function counts until it returns, even if its await was cancelled.
     """
 
     def __init__(self, threads: int = 8) -> None:

@@ -72,7 +72,7 @@ def restored(body: Json, uids: dict[str, str]) -> Json:
 async def read_stored(system: EmbeddedSystem, *resources: Resource) -> Json:
     """Return all objects of some kinds by name, in a form that another server accepts."""
     found = [(kind, each) for kind in resources for each in await system.cluster.client.list(kind)]
-    objects = {
+    objects: Json = {
         f"{kind.kind} {each.key}": each.decode() | {"apiVersion": kind.api_version, "kind": kind.kind}
         for kind, each in found
     }

@@ -33,7 +33,8 @@ def strategic(current: Any, patch: Any, node: Node | None) -> Any:
         if any(value is not None and name not in retained for name, value in changes.items()):
             raise bad_request("invalid patch format of retainKeys")
         merged = {name: value for name, value in merged.items() if name in retained}
-    for name, value in ({name: [] for name in orders if name in merged} | changes).items():
+    only_ordered: dict[str, Any] = {name: [] for name in orders if name in merged}
+    for name, value in (only_ordered | changes).items():
         inner = node.child(name) if node is not None else None
         if value is None:
             merged.pop(name, None)

@@ -140,9 +140,9 @@ class LogLimiter:
     def __init__(self, interval: float, *, size: int = 1024) -> None:
         self._interval = interval
         self._size = size
-        self._keys: OrderedDict[Hashable, tuple[float, int]] = OrderedDict()
+        self._keys: OrderedDict[object, tuple[float, int]] = OrderedDict()
 
-    def allow(self, key: Hashable, at: float) -> int | None:
+    def allow(self, key: object, at: float) -> int | None:
         """Number of records of the key suppressed since the last one, or None when this one has to be suppressed.
 
         :param at: now, in seconds of a monotonic clock.
