@@ -20,8 +20,19 @@ class NameTakenError(AlreadyExistsError):
     """Another object has the name of a child. The text has only names, in a command that redaction would break."""
 
 
+def leaf_errors(error: BaseException) -> list[BaseException]:
+    """Return the errors inside nested exception groups; the error itself if it is no group.
+
+    Of the errors of a task group, the first is the cause: it has cancelled the other tasks.
+    """
+    if isinstance(error, BaseExceptionGroup):
+        return [leaf for inner in error.exceptions for leaf in leaf_errors(inner)]
+    return [error]
+
+
 def explain(error: BaseException, *expected: type[Exception]) -> str:
     """Give the text of fivespot's errors and of the expected types. Others may hold secrets, and show their type."""
+    error = leaf_errors(error)[0]
     if not isinstance(error, (FivespotError, MisuseError, *expected)):
         return f"unexpected {type(error).__name__}; see the log of the controller"
     cause: Any = error.__cause__ if isinstance(error, ProtocolError) else error

@@ -14,7 +14,7 @@ from pydantic import BaseModel
 
 from fivespot.api import validate
 from fivespot.runtime import Condition, Key
-from fivespot.runtime._explain import redact_condition
+from fivespot.runtime._explain import leaf_errors, redact_condition
 from fivespot.runtime._redaction import redact
 from fivespot.runtime.blocking_calls import HungCallError, HungCallGuard
 from fivespot.runtime.telemetry import EventNote
@@ -259,9 +259,7 @@ def _timed_out(seconds: float) -> DecisionFailure:
 
 def failure_of(what: str, error: BaseException) -> DecisionFailure:
     """Describe an error of the provider's code for the status, without credentials."""
-    while isinstance(error, BaseExceptionGroup):
-        # A task group wraps the errors of its tasks, of which the first has cancelled the others.
-        error = error.exceptions[0]
+    error = leaf_errors(error)[0]
     if isinstance(error, NoVerdict):
         message = _encodable(redact(error.message))
         return DecisionFailure(

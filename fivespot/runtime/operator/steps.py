@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, Any, Final, Generic, TypeVar
 
 import structlog
 
-from fivespot.runtime._explain import explain
+from fivespot.runtime._explain import explain, leaf_errors
 from fivespot.runtime.blocking_calls import HungCallGuard
 from fivespot.runtime.client.reader import read_by_name
 from fivespot.runtime.client.run_writes import run_writes
@@ -126,6 +126,7 @@ class _Run(Generic[T]):
                 return Result(_AFTER_OUTDATED)
             if self._is_news(error):
                 await self._report("ReconcileFailed" if wanted else "FinalizeFailed", explain(error))
+            self._keep_delays(error)
             self._keep_interval(error)
             raise
         self._memory.failing_since = None
@@ -225,6 +226,16 @@ class _Run(Generic[T]):
         """Fail if the function swallowed what had to end it: it returned, but did only a part of its work."""
         if self._interrupted is not None:
             raise self._interrupted
+
+    def _keep_delays(self, error: BaseException) -> None:
+        """Have a run repeated within the delay of a TemporaryError that a task group has wrapped.
+
+        Such a run still counts as failed. Programs rely on its early retries, and on its status not being written.
+        """
+        leaves = leaf_errors(error)
+        if delays := [each.delay for each in leaves if isinstance(each, TemporaryError)]:
+            asked = [each.retry_after or 0.0 for each in leaves if isinstance(each, ApiError)]
+            self._shared.controller.enqueue(self._context.key, after=max([min(delays), *asked]))
 
     def _keep_interval(self, error: BaseException) -> None:
         """Have a failed run repeated within its ``requeue_after``, however long the back-off has become."""

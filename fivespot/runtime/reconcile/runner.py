@@ -11,6 +11,7 @@ from typing import Protocol
 
 import structlog
 
+from fivespot.runtime._explain import leaf_errors
 from fivespot.runtime._redaction import SecretsRead, secrets_read
 from fivespot.runtime.blocking_calls import HungCallGuard
 from fivespot.runtime.clock import Clock, Random
@@ -141,7 +142,7 @@ class ReconcileRunner:
         except Exception as error:
             # A reconciler is user code and may raise anything. The error is logged, the key is retried and other keys
             # continue.
-            if all(isinstance(leaf, TerminalError) for leaf in _leaf_errors(error)):
+            if all(isinstance(leaf, TerminalError) for leaf in leaf_errors(error)):
                 self._queue.forget(key)
                 text = "reconcile failed, will be retried after a change"
                 self._log_failure("error", text, key, run_id, error, "")
@@ -162,7 +163,7 @@ class ReconcileRunner:
         return outcome
 
     def _failed(self, key: Key, run_id: str, error: BaseException, message: str) -> str:
-        leaves = _leaf_errors(error)
+        leaves = leaf_errors(error)
         asked = max((leaf.retry_after or 0.0 for leaf in leaves if isinstance(leaf, ApiError)), default=0.0)
         wait = self._queue.add_rate_limited(
             key,
@@ -197,7 +198,7 @@ class ReconcileRunner:
     def _log_failure(
         self, level: str, event: str, key: Key, run_id: str, error: BaseException, message: str, **fields: object
     ) -> None:
-        leaves = _leaf_errors(error)
+        leaves = leaf_errors(error)
         expected = all(isinstance(leaf, (FivespotError, TimeoutError, asyncio.CancelledError)) for leaf in leaves)
         getattr(_log, level)(
             event,
@@ -210,10 +211,3 @@ class ReconcileRunner:
             **fields,
             **({} if expected else {"exception": traceback_text(error)}),
         )
-
-
-def _leaf_errors(error: BaseException) -> list[BaseException]:
-    """The errors inside nested exception groups; the error itself if it is no group."""
-    if isinstance(error, BaseExceptionGroup):
-        return [leaf for inner in error.exceptions for leaf in _leaf_errors(inner)]
-    return [error]

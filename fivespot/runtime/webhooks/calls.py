@@ -9,7 +9,7 @@ from typing import Any, Final, TypeVar
 
 import structlog
 
-from fivespot.runtime._explain import explain
+from fivespot.runtime._explain import explain, leaf_errors
 from fivespot.runtime._redaction import SecretsRead, secrets_read
 from fivespot.runtime.errors import ApiError, ProtocolError, TerminalError
 from fivespot.runtime.objects import Head, Object
@@ -47,9 +47,12 @@ def refusal(error: BaseException, path: str) -> dict[str, Any]:
     if isinstance(error, REFUSALS):
         return {"status": "Failure", "code": 403, "reason": "Forbidden", "message": explain(error, ValueError)}
     _log.error("a webhook failed", path=path, exception=traceback_text(error))
-    if isinstance(error, TimeoutError):
+    cause = leaf_errors(error)[0]
+    if isinstance(cause, TimeoutError):
         message = "the webhook did not finish in time"
-    else:
+    elif isinstance(cause, ApiError):
         # The text of a failed request names objects that the author of this one may not be allowed to see.
-        message = f"a request of the webhook got {error.status}" if isinstance(error, ApiError) else explain(error)
+        message = f"a request of the webhook got {cause.status}"
+    else:
+        message = explain(cause, ValueError)
     return {"status": "Failure", "code": 500, "reason": "InternalError", "message": message}
