@@ -10,11 +10,10 @@ from contextlib import suppress
 from typing import Final
 from weakref import WeakKeyDictionary
 
-import msgspec
-
 from fivespot.runtime.clock import DedicatedThreads
 from fivespot.runtime.errors import FivespotError
 from fivespot.runtime.objects import Key
+from fivespot.runtime.overrun import OverrunWatch
 from fivespot.runtime.thread_pool import EXIT_SECONDS, REMEDY, ThreadPool, abandoned_calls, current_caller
 
 _PROBE_SECONDS: Final = 2.0
@@ -72,7 +71,7 @@ async def wait_for_hung_calls(seconds: int) -> bool:
     return False
 
 
-class HungCallGuard(msgspec.Struct, frozen=True):
+class HungCallGuard(OverrunWatch):
     """A context manager around the current caller's function, inside its time limit.
 
     Only an attempt that the runtime has cut off bars the next one. A function that gives up a call by a time limit of
@@ -86,10 +85,16 @@ class HungCallGuard(msgspec.Struct, frozen=True):
     :raises HungCallError: on entry; and on exit, for an attempt that timed out behind the hung calls of other keys.
     """
 
-    wake: Callable[[Key], None] | None
-    limit: asyncio.Timeout
+    def __init__(self, wake: Callable[[Key], None] | None, limit: asyncio.Timeout) -> None:
+        super().__init__(limit)
+        self._wake = wake
+        self._limit = limit
 
     def __enter__(self) -> None:
+        self._check_earlier_attempts()
+        super().__enter__()
+
+    def _check_earlier_attempts(self) -> None:
         if not abandoned_calls or (executor := _executors.get(asyncio.get_running_loop())) is None:
             return
         caller = current_caller.get()
@@ -103,14 +108,15 @@ class HungCallGuard(msgspec.Struct, frozen=True):
             cause = "a blocking call of an attempt that was cancelled or timed out still runs in its thread"
             raise HungCallError(f"{cause}, so the next attempt waits; {REMEDY}")
         if executor.is_starved(caller):
-            caller.impatient_limit = self.limit
+            caller.impatient_limit = self._limit
 
     def __exit__(self, kind: type[BaseException] | None, *_: object) -> None:
-        if kind is not asyncio.CancelledError and not (abandoned_calls and self.limit.expired()):
+        super().__exit__(kind)
+        if kind is not asyncio.CancelledError and not (abandoned_calls and self._limit.expired()):
             return
         caller = current_caller.get()
         caller.cut_off = True
-        if not caller.starved or caller.key is None or caller.bound is None or not self.limit.expired():
+        if not caller.starved or caller.key is None or caller.bound is None or not self._limit.expired():
             return
         if (executor := _executors.get(asyncio.get_running_loop())) is not None:
             executor.starve(caller, self._waker(caller.key))
@@ -122,7 +128,7 @@ class HungCallGuard(msgspec.Struct, frozen=True):
 
     def _waker(self, key: Key) -> Callable[..., None]:
         """Return a function with which any thread has the key run again."""
-        loop, wake = asyncio.get_running_loop(), self.wake
+        loop, wake = asyncio.get_running_loop(), self._wake
 
         def from_any_thread(*_: object) -> None:
             if wake is not None:

@@ -21,6 +21,7 @@ from fivespot.runtime.cache import Informer
 from fivespot.runtime.clock import Clock, Random
 from fivespot.runtime.errors import FivespotError, ProtocolError, TerminalError
 from fivespot.runtime.objects import Key, Object
+from fivespot.runtime.overrun import OverrunWatch, expect_end
 from fivespot.runtime.telemetry.logs import error_text, traceback_text
 from fivespot.runtime.thread_pool import Caller, ThreadBound, current_caller
 
@@ -64,6 +65,7 @@ class _Started:
         if not self.stopping:
             self.stopping = True
             self.task.cancel()
+            expect_end([self.task])
 
 
 @dataclass(frozen=True, slots=True)
@@ -106,7 +108,8 @@ class Background:
             current_caller.set(caller := Caller(call, key))
             try:
                 if (obj := informer.get(key)) is not None:
-                    await work(obj)
+                    with OverrunWatch():
+                        await work(obj)
             finally:
                 caller.cut_off = started.stopping
 
@@ -188,7 +191,7 @@ class Background:
         async def serve(key: Key) -> None:
             mine = started[key]
             current_caller.set(Caller(call, key))
-            structlog.contextvars.bind_contextvars(namespace=key.namespace, name=key.name)
+            structlog.contextvars.bind_contextvars(controller=self.controller, namespace=key.namespace, name=key.name)
             try:
                 await self._keep(what, partial(call, key, mine), lambda: self.stopped() or mine.stopping, may_end=True)
             finally:
@@ -225,6 +228,7 @@ class Background:
                 await asyncio.Event().wait()
             finally:
                 subscription.close()
+                expect_end(each.task for each in started.values())
                 self._started[:] = [each for each in self._started if each is not started]
 
     async def _keep(

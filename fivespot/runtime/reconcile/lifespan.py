@@ -16,6 +16,7 @@ from fivespot.runtime._redaction import SecretsRead, lifespan_secrets, secrets_r
 from fivespot.runtime.backoff import Backoff
 from fivespot.runtime.client import Client
 from fivespot.runtime.clock import Clock, Random
+from fivespot.runtime.overrun import OverrunWatch
 from fivespot.runtime.telemetry.logs import traceback_text
 
 _Opener: TypeAlias = Callable[[], AbstractAsyncContextManager[Any]]
@@ -76,7 +77,7 @@ class Lifespan:
                 began, ended = self._clock.monotonic(), list[Exception]()
                 try:
                     # Before Python 3.13, a TaskGroup that fails in the hook leaves its task marked as cancelled.
-                    await asyncio.create_task(self._once(run, ended), name=f"{name} lifespan")
+                    await asyncio.create_task(self._once(name, run, ended), name=f"{name} lifespan")
                 except (Exception, asyncio.CancelledError) as error:
                     if isinstance(error, asyncio.CancelledError) and task.cancelling():
                         raise
@@ -98,10 +99,12 @@ class Lifespan:
             self._failing = None
             await self._stop_fallback()
 
-    async def _once(self, run: Callable[[], Awaitable[None]], ended: list[Exception]) -> None:
+    async def _once(self, name: str, run: Callable[[], Awaitable[None]], ended: list[Exception]) -> None:
+        structlog.contextvars.bind_contextvars(controller=name)
         async with AsyncExitStack() as stack:
-            async with asyncio.timeout(self._timeout):
-                self._entered(await stack.enter_async_context(self._open()))
+            async with asyncio.timeout(self._timeout) as limit:
+                with OverrunWatch(limit):
+                    self._entered(await stack.enter_async_context(self._open()))
             self._failing = None
             try:
                 await self._stop_fallback()

@@ -3,6 +3,8 @@
 from __future__ import annotations
 
 import asyncio
+import subprocess
+import sys
 from datetime import timedelta
 from pathlib import Path
 from typing import Any
@@ -27,6 +29,7 @@ from fivespot.runtime.resources import LEASES
 from fivespot.testing.cluster import START, EmbeddedCluster
 from fivespot.testing.faults import HalfOpen, Rule
 from fivespot.testing.virtual_time import StuckError, run_virtual
+from support.busy_machine import HANG_SECONDS
 
 CRDS = Path(__file__).resolve().parents[4] / "manifests" / "crds"
 CONFIG_MAPS = Resource("", "v1", "configmaps", "ConfigMap")
@@ -161,3 +164,14 @@ async def test_a_watch_ends_when_nothing_has_come_for_its_idle_time(fivespot_clu
         assert cluster.elapsed - since == pytest.approx(idle, abs=0.01)
         with pytest.raises(WatchEnded):
             await watch.next()
+
+
+@pytest.mark.parametrize(("mode", "marker", "warned"), [("strict", "anyio", True), ("auto", "asyncio", False)])
+def test_the_fixture_warns_of_real_time_without_failing_the_test(tmp_path, mode, marker, warned) -> None:
+    settings = f"asyncio_mode = {mode}\nasyncio_default_fixture_loop_scope = function\nfilterwarnings = error"
+    (tmp_path / "pytest.ini").write_text(f"[pytest]\n{settings}\n")
+    test = f"import pytest\n\n@pytest.mark.{marker}\nasync def test_it(fivespot_cluster):\n    pass\n"
+    (tmp_path / "test_it.py").write_text(test)
+    command = [sys.executable, "-m", "pytest", "-k", "not trio"]
+    done = subprocess.run(command, cwd=tmp_path, capture_output=True, text=True, timeout=HANG_SECONDS, check=True)
+    assert ("pytest.mark.anyio" in done.stdout) is warned

@@ -1,0 +1,66 @@
+"""Names work in the log that goes on after its cancellation. Nothing can end such work from outside."""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import Iterable
+from contextvars import copy_context
+from typing import Any, Final
+
+import structlog
+
+_CLEAN_UP_SECONDS: Final = 5.0
+"""The time that cancelled work may take to end before it is named."""
+_REMEDY: Final = (
+    "use asyncio.to_thread instead of anyio.to_thread.run_sync, set a time limit in the blocking call itself, and do "
+    "not swallow CancelledError"
+)
+
+_log = structlog.get_logger(__name__)
+
+_watched: Final[dict[asyncio.Task[Any] | None, OverrunWatch]] = {}
+
+
+class OverrunWatch:
+    """A context manager around a user's function. Its warning has the log fields of the task, such as the object.
+
+    :param limit: the time limit around it. Whoever cancels the task otherwise calls :func:`expect_end`.
+    """
+
+    def __init__(self, limit: asyncio.Timeout | None = None) -> None:
+        self._deadline = None if limit is None else limit.when()
+        self._task = asyncio.current_task()
+        self._context = copy_context()
+        self._cancelled = False
+        self._timer: asyncio.TimerHandle | None = None
+
+    def __enter__(self) -> None:
+        _watched[self._task] = self
+        if self._deadline is not None:
+            self._timer = asyncio.get_running_loop().call_at(self._deadline, self.expect_end)
+
+    def __exit__(self, kind: type[BaseException] | None, *_: object) -> None:
+        _watched.pop(self._task, None)
+        self._stop_timer()
+
+    def expect_end(self) -> None:
+        """Begin the time to clean up. It counts from now, because a blocked loop may be long past the deadline."""
+        if not self._cancelled:
+            self._cancelled = True
+            self._stop_timer()
+            self._timer = asyncio.get_running_loop().call_later(_CLEAN_UP_SECONDS, _warn, context=self._context)
+
+    def _stop_timer(self) -> None:
+        if self._timer is not None:
+            self._timer.cancel()
+
+
+def expect_end(tasks: Iterable[asyncio.Task[Any]]) -> None:
+    """Note that tasks are being cancelled."""
+    for task in tasks:
+        if (watch := _watched.get(task)) is not None:
+            watch.expect_end()
+
+
+def _warn() -> None:
+    _log.warning(f"a function goes on after its cancellation, and is not called again until it ends; {_REMEDY}")
