@@ -10,6 +10,7 @@ from pathlib import Path
 
 import pytest
 from kubernetes_asyncio import client as k8s
+from kubernetes_asyncio.dynamic import DynamicClient
 from kubernetes_asyncio.watch import Watch
 from pydantic import BaseModel, ConfigDict
 from pydantic.alias_generators import to_camel
@@ -103,6 +104,24 @@ async def test_the_generated_api_reads_writes_and_watches_with_our_credentials(c
             await core.read_namespaced_config_map("a", namespace)
     assert (refusal.value.status, refusal.value.reason) == (404, "Not Found")
     assert await client.raw("GET", "/version"), "the client outlives it"
+
+
+async def test_the_dynamic_client_reads_writes_and_watches_any_kind(client, namespace) -> None:
+    async with client.api_client() as api, Watch() as watch:
+        dynamic = await DynamicClient(api)
+        maps = await dynamic.resources.get(api_version="v1", kind="ConfigMap")
+        body = {"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "a"}}
+        await maps.create(body, namespace=namespace)
+        events = dynamic.watch(maps, namespace=namespace, name="a", watcher=watch)
+        assert (await anext(events))["type"] == "ADDED"
+        await maps.patch({"data": {"b": "c"}}, name="a", namespace=namespace)
+        assert (await anext(events))["object"].data.b == "c"
+        applied = await maps.server_side_apply(body | {"data": {"d": "e"}}, namespace=namespace, field_manager="test")
+        assert dict(applied.data) == {"b": "c", "d": "e"}
+        await maps.delete(name="a", namespace=namespace)
+        # The library itself does not raise either.
+        missing = await maps.get(name="a", namespace=namespace)
+    assert (missing.kind, missing.code) == ("Status", 404)
 
 
 async def test_the_generated_api_writes_nothing_in_a_dry_run(control_plane, namespace) -> None:

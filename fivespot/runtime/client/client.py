@@ -136,7 +136,7 @@ class Client(Reader):
                 log = await CoreV1Api(api).read_namespaced_pod_log("web", "team")
 
         It has this client's credentials, leader gate and dry run. Its requests are not retried, observers are not
-        called, and a refusal raises that library's ``ApiException``.
+        called, and a refusal raises that library's ``ApiException``. That library's ``DynamicClient`` runs on it too.
         """
         from .generated_api import TransportApiClient  # noqa: PLC0415 - kubernetes_asyncio takes 38 MiB
 

@@ -2,11 +2,17 @@
 
 from __future__ import annotations
 
+import hashlib
 import json
+import secrets
+import tempfile
 from collections.abc import Iterable, Mapping
+from contextlib import suppress
 from http.client import responses
+from pathlib import Path
 from typing import Any, Final, cast
 
+from aiohttp import ContentTypeError
 from kubernetes_asyncio.client import ApiClient, ApiException, Configuration
 from kubernetes_asyncio.client.rest import RESTResponse
 
@@ -23,7 +29,10 @@ class TransportApiClient(ApiClient):
     """Sends the requests of the generated APIs through a transport, which adds the server and the credentials."""
 
     def __init__(self, transport: Transport, request_limits: Limits, watch_limits: Limits) -> None:
-        super().__init__(Configuration(host=""))
+        # DynamicClient needs a host, and names its discovery cache after it. The server's URL would not do: two
+        # clusters can share one behind a proxy.
+        self._host = f"fivespot://{secrets.token_hex(16)}"
+        super().__init__(Configuration(host=self._host))
         # The transport names the program.
         del self.default_headers["User-Agent"]
         self._transport = transport
@@ -32,9 +41,15 @@ class TransportApiClient(ApiClient):
         self._watches: list[_Watch] = []
 
     async def close(self) -> None:
-        """End the open watches. The transport stays open."""
+        """End the open watches, and remove the discovery cache of a DynamicClient. The transport stays open."""
         await self._close(list(self._watches))
         await super().close()
+        self._remove_discovery_cache()
+
+    def _remove_discovery_cache(self) -> None:
+        digest = hashlib.md5(self._host.encode(), usedforsecurity=False).hexdigest()
+        with suppress(OSError):
+            Path(tempfile.gettempdir(), f"osrcp-{digest}.json").unlink()
 
     def sanitize_for_serialization(self, obj: Any) -> Any:
         """Write times as :class:`Client` does: the library's own format is refused for a Lease or an Event."""
@@ -57,6 +72,7 @@ class TransportApiClient(ApiClient):
         :raises TransportError: no response arrives.
         :raises ValueError: the request follows a log.
         """
+        url = url.removeprefix(self._host)
         query = {name: str(value) for name, value in query_params or ()}
         if query.get("follow") == "True":
             raise ValueError("api_client() cannot follow a log; read it again with since_seconds")
@@ -88,6 +104,13 @@ class TransportApiClient(ApiClient):
             await watch.stream.close()
 
 
+class _NotJsonError(json.JSONDecodeError, ContentTypeError):
+    """Also aiohttp's error, at which the library's discovery skips an API group whose server is down."""
+
+    __str__ = ValueError.__str__
+    __repr__ = ValueError.__repr__
+
+
 class _Answer:
     """A whole response, with the members of aiohttp's that the library reads."""
 
@@ -110,7 +133,10 @@ class _Answer:
         return self._body.decode()
 
     async def json(self) -> Any:
-        return json.loads(self._body)
+        try:
+            return json.loads(self._body)
+        except json.JSONDecodeError as error:
+            raise _NotJsonError(f"the answer with status {self.status} is not JSON", error.doc, error.pos) from None
 
     def release(self) -> None:
         """Do nothing: the connection is back in the pool."""
