@@ -14,7 +14,7 @@ from fivespot.runtime.clock import DedicatedThreads
 from fivespot.runtime.errors import FivespotError
 from fivespot.runtime.objects import Key
 from fivespot.runtime.overrun import OverrunWatch
-from fivespot.runtime.thread_pool import EXIT_SECONDS, REMEDY, ThreadPool, abandoned_calls, current_caller
+from fivespot.runtime.thread_pool import EXIT_SECONDS, REMEDY, ThreadBound, ThreadPool, abandoned_calls, current_caller
 
 _PROBE_SECONDS: Final = 2.0
 
@@ -71,6 +71,19 @@ async def wait_for_hung_calls(seconds: int) -> bool:
     return False
 
 
+def advice_on_threads() -> str:
+    """Return what to append to the message of a time-out; "" unless the current caller had to wait for a thread."""
+    caller = current_caller.get()
+    if not caller.waited or caller.bound is None:
+        return ""
+    cause = f"its blocking calls had to wait for the controller's {caller.bound.size} threads"
+    return f"; {cause}, so {_fewer_calls(caller.bound)}"
+
+
+def _fewer_calls(bound: ThreadBound) -> str:
+    return f"set workers to {bound.size}, or lower if a run makes several calls at once"
+
+
 class HungCallGuard(OverrunWatch):
     """A context manager around the current caller's function, inside its time limit.
 
@@ -124,7 +137,8 @@ class HungCallGuard(OverrunWatch):
         # A second cancellation is that of a stop, which has to pass.
         if kind is asyncio.CancelledError and task is not None and task.cancelling() == 1:
             cause = f"blocking calls that have not returned occupy all {caller.bound.size} threads of the controller"
-            raise HungCallError(f"{cause}, so this object waits for its turn; {REMEDY}")
+            remedy = f"if the calls are only slow, {_fewer_calls(caller.bound)}; otherwise {REMEDY}"
+            raise HungCallError(f"{cause}, so this object waits for its turn; {remedy}")
 
     def _waker(self, key: Key) -> Callable[..., None]:
         """Return a function with which any thread has the key run again."""

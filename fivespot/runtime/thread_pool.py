@@ -38,6 +38,8 @@ EXIT_SECONDS: Final = 15.0
 _IDLE_SECONDS: Final = 300.0
 """After so long an idle thread ends, unless few are left. It outlasts the usual intervals between two calls."""
 _NAMED_IN_LOG: Final = 10
+_RETRIES: Final = "retries"
+"""Names the half of a controller's threads for keys that have a hung call already. The rest stays for other keys."""
 REMEDY: Final = "set a time limit in the blocking call itself, and restart the program if it never returns"
 
 _log = structlog.get_logger(__name__)
@@ -58,6 +60,7 @@ class Caller(msgspec.Struct):
     :param bound: None for a daemon, which may need a thread for as long as its object exists.
     :ivar cut_off: the runtime has cancelled the attempt, so its function had no say in the outcome.
     :ivar starved: one of its calls never began, because the bound was full and hung calls had a part in that.
+    :ivar waited: one of its calls found all threads of the bound taken.
     :ivar impatient_limit: its time limit, if that is to run out as soon as a call has to wait for a thread.
     """
 
@@ -66,6 +69,7 @@ class Caller(msgspec.Struct):
     bound: ThreadBound | None = None
     cut_off: bool = False
     starved: bool = False
+    waited: bool = False
     impatient_limit: asyncio.Timeout | None = None
 
 
@@ -77,18 +81,21 @@ current_caller: ContextVar[Caller] = ContextVar("current_caller", default=_NOBOD
 class _Call(futures.Future[Any]):
     """One function for a thread.
 
+    :param is_retry: the caller's key has a hung call.
     :ivar limits: the name and size of each group of threads in which it needs a place, in the order of taking them.
     :ivar delays_exit: it may still do useful work, so a process that ends waits for it.
     :ivar wakes_caller: its end will have its key run again.
     """
 
-    def __init__(self, executor: ThreadPool, work: Callable[[], object], caller: Caller) -> None:
+    def __init__(self, executor: ThreadPool, work: Callable[[], object], caller: Caller, *, is_retry: bool) -> None:
         super().__init__()
         self._executor = executor
         self._work = work
         self.caller = caller
         self.limits: dict[Hashable, int] = {(caller.owner, caller.key): THREADS_PER_CALLER}
         if caller.bound is not None:
+            if is_retry:
+                self.limits[caller.bound, _RETRIES] = caller.bound.size // 2
             self.limits[caller.bound] = caller.bound.size
         self.has_thread = False
         self.delays_exit = True
@@ -179,14 +186,17 @@ class ThreadPool(futures.ThreadPoolExecutor):
         self._closed = False
 
     def submit(self, fn: Callable[P, T], /, *args: P.args, **kwargs: P.kwargs) -> futures.Future[T]:
-        call = _Call(self, partial(fn, *args, **kwargs), current_caller.get())
+        caller = current_caller.get()
         with self._lock:
+            own = self._places.get((caller.owner, caller.key))
+            is_retry = own is not None and not own.taken.isdisjoint(abandoned_calls)
+            call = _Call(self, partial(fn, *args, **kwargs), caller, is_retry=is_retry)
             try:
                 self._admit(call)
             except RuntimeError:  # no thread can be started
                 self._release(call)
                 raise
-        if not call.has_thread and (limit := call.caller.impatient_limit) is not None:
+        if not call.has_thread and (limit := caller.impatient_limit) is not None:
             with suppress(RuntimeError):  # the attempt is over
                 limit.reschedule(0)
         return call
@@ -207,16 +217,18 @@ class ThreadPool(futures.ThreadPoolExecutor):
         """Remove an abandoned call that has not begun, and report a bound that hung calls have filled."""
         bound = call.caller.bound
         with self._lock:
-            places = self._places.get(bound)
+            retries = self._places.get((bound, _RETRIES))
+            places = retries if retries is not None and call in retries.waiting else self._places.get(bound)
             hung = len(places.taken & abandoned_calls) if places is not None and places.full else 0
             if not call.has_thread:
                 call.caller.starved |= hung > 0
                 self._release(call)
-            if bound is None or places is None or places.reported or not (call.caller.starved or hung == bound.size):
+            if bound is None or places is None or places.reported or not (call.caller.starved or hung == places.size):
                 return
             places.reported = True
-        text = f"hung blocking calls leave the controller no thread, so further calls wait; {REMEDY}"
-        _log.warning(text, controller=bound.controller, threads=bound.size, hung=hung)
+        whom = "the retries of their objects" if places is retries else "the controller"
+        text = f"hung blocking calls leave {whom} no thread, so further calls wait; {REMEDY}"
+        _log.warning(text, controller=bound.controller, threads=places.size, hung=hung)
 
     def unfinished(self) -> set[_Call]:
         with self._lock:
@@ -251,6 +263,7 @@ class ThreadPool(futures.ThreadPoolExecutor):
             if name not in self._places:
                 self._places[name] = _Places(size)
             if not self._places[name].enter(call):
+                call.caller.waited |= name is call.caller.bound
                 return
         inbox = self._idle.pop() if self._idle else self._start_thread()
         call.has_thread = True

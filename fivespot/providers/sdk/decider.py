@@ -16,7 +16,7 @@ from fivespot.api import validate
 from fivespot.runtime import Condition, Key
 from fivespot.runtime._explain import leaf_errors, redact_condition
 from fivespot.runtime._redaction import redact
-from fivespot.runtime.blocking_calls import HungCallError, HungCallGuard
+from fivespot.runtime.blocking_calls import HungCallError, HungCallGuard, advice_on_threads
 from fivespot.runtime.telemetry import EventNote
 from fivespot.runtime.telemetry.logs import error_text, traceback_text
 
@@ -254,7 +254,8 @@ def _require(kind: type, field: str, values: Iterable[object]) -> None:
 
 
 def _timed_out(seconds: float) -> DecisionFailure:
-    return DecisionFailure(DECISION_TIMED_OUT, f"the decision took longer than {seconds:g} s", doubt=NOTHING_KNOWN)
+    message = f"the decision took longer than {seconds:g} s{advice_on_threads()}"
+    return DecisionFailure(DECISION_TIMED_OUT, message, doubt=NOTHING_KNOWN)
 
 
 def failure_of(what: str, error: BaseException) -> DecisionFailure:

@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING, Any, Final, Generic, TypeVar
 import structlog
 
 from fivespot.runtime._explain import explain, leaf_errors
-from fivespot.runtime.blocking_calls import HungCallGuard
+from fivespot.runtime.blocking_calls import HungCallGuard, advice_on_threads
 from fivespot.runtime.client.reader import read_by_name
 from fivespot.runtime.client.run_writes import run_writes
 from fivespot.runtime.errors import (
@@ -195,7 +195,7 @@ class _Run(Generic[T]):
                     result = await result if inspect.isawaitable(result) else result
         except TimeoutError as error:
             if limit.expired():
-                raise OverdueError(overdue) from error
+                raise OverdueError(overdue + advice_on_threads()) from error
             raise
         if limit.expired():
             self._interrupted = OverdueError(overdue)

@@ -13,7 +13,7 @@ import structlog
 
 from fivespot.runtime._explain import leaf_errors
 from fivespot.runtime._redaction import SecretsRead, secrets_read
-from fivespot.runtime.blocking_calls import HungCallGuard
+from fivespot.runtime.blocking_calls import HungCallGuard, advice_on_threads
 from fivespot.runtime.clock import Clock, Random
 from fivespot.runtime.errors import (
     ApiError,
@@ -150,7 +150,7 @@ class ReconcileRunner:
             return self._failed(key, run_id, error, "")
 
     def _cut_off(self, limit: asyncio.Timeout) -> str:
-        return f"the run took longer than {self._timeout:g} s" if limit.expired() else ""
+        return f"the run took longer than {self._timeout:g} s{advice_on_threads()}" if limit.expired() else ""
 
     def _succeeded(self, key: Key, result: Result) -> str:
         after = result.requeue_after

@@ -160,6 +160,65 @@ async def test_schedules_behind_hung_calls_say_so_keep_their_overrides_and_recov
         assert {ready(each)[0] for each in (await statuses()).values()} == {"True"}
 
 
+@pytest.mark.contract("C21")
+@pytest.mark.parametrize(("hung", "workers", "threads"), [(6, 0, 32), (15, 0, 32), (20, 48, 48)])
+async def test_retries_of_calls_that_were_given_up_leave_threads_for_other_schedules(
+    fivespot_cluster, hung, workers, threads
+):
+    cluster, source = fivespot_cluster, Source(min(hung * THREADS_PER_CALLER, hung + threads // 2))
+
+    async def decide(spec, at, context):
+        await asyncio.wait_for(source.ask(context.name), 2)
+        return Verdict(True)
+
+    provider = Provider("Ledger", spec=Empty, decide=decide, poll=20, workers=workers)
+    names = [f"row-{number}" for number in range(hung + 14)]
+    await cluster.install(provider.definition())
+    for name in names:
+        await cluster.client.apply(provider.resource, Key("default", name), {"spec": {}})
+
+    async def not_ready():
+        found = await cluster.client.list(provider.resource)
+        return {each.key.name for each in found if ready(each.decode()["status"])[0] != "True"}
+
+    async with cluster.manager(partial(build_controller, provider)):
+        await asyncio.sleep(5)
+        source.hangs_for |= set(names[:hung])
+        try:
+            with capture_logs() as logs:
+                await asyncio.sleep(1500)
+            assert await not_ready() == source.hangs_for
+            assert source.hanging == hung + threads // 2
+            assert [each["threads"] for each in logs if "threads" in each] == [threads // 2]
+        finally:
+            await source.recover(names[0], step=1)
+        await asyncio.sleep(60)
+        assert await not_ready() == set()
+
+
+@pytest.mark.contract("C21")
+@pytest.mark.parametrize("form", ["provider", "operator"])
+@pytest.mark.parametrize(("count", "advised"), [(3, False), (45, True)])
+async def test_a_time_out_names_workers_only_after_a_wait_for_a_thread(fivespot_cluster, form, count, advised):
+    cluster, source = await with_note(fivespot_cluster), Source(32)
+
+    async def ask(*_):
+        await asyncio.gather(*(source.ask("slow") for _ in range(5)))
+
+    provider = Provider("Ledger", spec=Empty, decide=ask, timeout=5)
+    await cluster.install(provider.definition())
+    resource = provider.resource if form == "provider" else NOTES
+    build = partial(build_controller, provider) if form == "provider" else controller_for(NOTES, Note, ask, timeout=5)
+    for number in range(count):
+        await cluster.client.apply(resource, Key("default", f"row-{number}"), {"spec": {}})
+    source.hangs_for.add("slow")
+    async with cluster.manager(build):
+        await asyncio.sleep(600)
+        messages = [ready(each.decode()["status"])[2] for each in await cluster.client.list(resource)]
+        source.release()
+    assert any("workers" in each for each in messages) is advised
+
+
 @pytest.mark.parametrize(("form", "threads"), [("timer", 32), ("daemon", 50)])
 async def test_timers_share_the_threads_of_their_controller_and_daemons_do_not(fivespot_cluster, form, threads):
     cluster, source = await with_note(fivespot_cluster), Source(threads)
