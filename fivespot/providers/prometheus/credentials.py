@@ -9,6 +9,7 @@ from typing import Final
 
 from fivespot.providers.settings import PrometheusEndpoint
 from fivespot.runtime import ConfigError
+from fivespot.runtime._files import OUT_OF_MEMORY, read_limited
 from fivespot.runtime.client.auth import Access, digest_files
 from fivespot.runtime.client.proxy import proxy_from_environment
 from fivespot.runtime.client.tls import client_context
@@ -36,6 +37,8 @@ def load_access(endpoint: PrometheusEndpoint) -> Access:
         authorization = _authorization(present)
     except OSError as error:
         raise ConfigError(f"{error.filename}: {error.strerror}") from None
+    except MemoryError:
+        raise ConfigError(f"a file in {folder} {OUT_OF_MEMORY}") from None
     tls = None
     if endpoint.url.startswith("https:"):
         tls = client_context(ca=present.get("ca.crt"), certificate=present.get("tls.crt"), key=present.get("tls.key"))
@@ -63,11 +66,11 @@ def _authorization(files: dict[str, Path]) -> str:
     if "token" in files:
         if "username" in files:
             raise ConfigError(f"{files['token'].parent} has both token and username; remove one")
-        token = files["token"].read_bytes().strip().decode("latin-1")
+        token = read_limited(files["token"]).strip().decode("latin-1")
         if not (token and token.isascii() and token.isprintable()):
             raise ConfigError(f"{files['token']} must hold one line of ASCII text")
         return f"Bearer {token}"
     if "username" in files:
-        pair = b":".join(files[name].read_bytes().rstrip(b"\r\n") for name in ("username", "password"))
+        pair = b":".join(read_limited(files[name]).rstrip(b"\r\n") for name in ("username", "password"))
         return f"Basic {base64.b64encode(pair).decode()}"
     return ""

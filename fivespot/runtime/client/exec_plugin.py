@@ -15,6 +15,7 @@ from typing import Any, Final
 import anyio
 from anyio.abc import Process
 
+from fivespot.runtime._files import read_limited
 from fivespot.runtime.clock import Offload
 from fivespot.runtime.errors import ConfigError
 
@@ -34,7 +35,7 @@ def _cluster_info(cluster: Mapping[str, Any]) -> dict[str, Any]:
     info: dict[str, Any] = {name: cluster[name] for name in fields if cluster.get(name)}
     authority = "".join(cluster.get("certificate-authority-data", "").split())
     if not authority and cluster.get("certificate-authority"):
-        authority = base64.b64encode(Path(cluster["certificate-authority"]).read_bytes()).decode()
+        authority = base64.b64encode(read_limited(Path(cluster["certificate-authority"]))).decode()
     if authority:
         info["certificate-authority-data"] = authority
     extensions = {entry.get("name"): entry.get("extension") for entry in cluster.get("extensions") or ()}

@@ -19,6 +19,7 @@ from urllib.parse import unquote, urlsplit, urlunsplit
 
 import anyio
 
+from fivespot.runtime._files import OUT_OF_MEMORY, read_limited
 from fivespot.runtime.clock import DedicatedOffload, Offload
 from fivespot.runtime.errors import ConfigError
 from fivespot.runtime.objects import parse_rfc3339, rfc3339
@@ -75,6 +76,8 @@ async def load_kubeconfig(
         raise ConfigError(
             f"{selected.source}: the plugin or identity provider did not answer in {_PLUGIN_SECONDS:.0f} s"
         ) from error
+    except MemoryError:
+        raise ConfigError(f"{selected.source}: its token file or a certificate {OUT_OF_MEMORY}") from None
     except _MALFORMED as error:
         raise ConfigError(f"{selected.source}: {_explain(error, selected)}") from error
 
@@ -166,7 +169,7 @@ def authenticated(
             certificate = _private_file(folder, "plugin.crt", issued.certificate.encode())
             key = _private_file(folder, "plugin.key", issued.key.encode())
         if certificate is not None:
-            _refuse_expired("the client certificate", not_after(certificate.read_bytes()), now)
+            _refuse_expired("the client certificate", not_after(read_limited(certificate)), now)
         tls = client_context(ca=ca, certificate=certificate, key=key, verify=verify)
         trust = repr((access.server, verify, access.tls_server_name, [bool(path) for path in (ca, certificate, key)]))
         identity = hashlib.sha256(trust.encode() + digest_files(filter(None, (ca, certificate, key)))).digest()
@@ -235,7 +238,7 @@ def _credentials(user: Mapping[str, Any]) -> dict[str, Any]:
     file = chosen.pop("tokenFile", None)
     if file is not None:
         try:
-            token = Path(file).read_text(encoding="utf-8").strip()
+            token = read_limited(Path(file)).decode().strip()
         except (OSError, UnicodeDecodeError) as error:
             token = ""
             reason = getattr(error, "strerror", None) or "not UTF-8 text"

@@ -2,10 +2,12 @@
 
 from __future__ import annotations
 
+import errno
 import ssl
 from datetime import UTC, datetime
 from pathlib import Path
 
+from fivespot.runtime._files import read_limited
 from fivespot.runtime.errors import ConfigError
 
 _SEQUENCE = 0x30
@@ -32,6 +34,13 @@ def client_context(
 
     :raises ConfigError: a file cannot be used; the message names it.
     """
+    for path in filter(None, (ca, certificate, key)):
+        # OpenSSL would search a wrong file to its end, however large it is.
+        try:
+            read_limited(path)
+        except OSError as error:
+            if error.errno in (errno.EFBIG, errno.EILSEQ):
+                raise ConfigError(f"{path}: {error.strerror}") from error
     try:
         context = trusting(file=None if ca is None else str(ca))
     except (OSError, ValueError) as error:
