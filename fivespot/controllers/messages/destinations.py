@@ -3,10 +3,11 @@
 from __future__ import annotations
 
 import asyncio
-from contextlib import suppress
 from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Final, NamedTuple, Protocol
+
+from fivespot.runtime._files import OUT_OF_MEMORY, read_limited
 
 from .wording import Message
 
@@ -17,10 +18,14 @@ _SEND_SECONDS: Final = 45.0
 
 @dataclass(frozen=True, slots=True)
 class Destination:
-    """A key of the Secret. Its URL is a credential, so logs, metrics and errors have only its name."""
+    """A key of the Secret. Its URL is a credential, so logs, metrics and errors have only its name.
+
+    :param unreadable: why its file could not be read; the URL is empty then.
+    """
 
     name: str
     url: str = field(repr=False)
+    unreadable: str = ""
 
 
 class Outcome(NamedTuple):
@@ -44,14 +49,19 @@ class Sender(Protocol):
 
 def read_destinations(directory: str) -> dict[str, Destination]:
     """Read one URL from each file. A directory that is missing has none, and a file that cannot be read is empty."""
-    destinations = {}
     # The kubelet keeps its own entries under names that begin with two dots.
-    for path in sorted(Path(directory).glob("[!.]*")):
-        url = ""
-        with suppress(OSError, UnicodeError):
-            url = path.read_text(encoding="utf-8-sig").strip()
-        destinations[path.name] = Destination(path.name, url)
-    return destinations
+    return {path.name: _read_destination(path) for path in sorted(Path(directory).glob("[!.]*"))}
+
+
+def _read_destination(path: Path) -> Destination:
+    try:
+        return Destination(path.name, read_limited(path).decode("utf-8-sig").strip())
+    except UnicodeError:
+        return Destination(path.name, "")
+    except OSError as error:
+        return Destination(path.name, "", f"{path}: {error.strerror}")
+    except MemoryError:
+        return Destination(path.name, "", f"{path}: {OUT_OF_MEMORY}")
 
 
 async def send_in_time(sender: Sender, destination: Destination, message: Message, mailbox: str | None) -> Outcome:

@@ -32,6 +32,8 @@ def service_for(destination: Destination, mailbox: str | None, asset: apprise.Ap
 
     :raises UnusableUrl: the URL cannot work.
     """
+    if destination.unreadable:
+        raise UnusableUrl(destination.unreadable)
     url = for_apprise(destination.url)
     scheme = url.partition("://")[0].lower()
     if destination.name == OWNERS and scheme not in _MAIL:
