@@ -8,18 +8,20 @@ import logging
 import os
 import sys
 import tempfile
+from collections.abc import Callable
 from dataclasses import replace
 from functools import partial
 from pathlib import Path
-from typing import IO, Any
+from typing import IO, Any, TypeVar
 
 import click
 import structlog
 
 from fivespot.api.yaml_documents import decode_text
-from fivespot.cli.console import unusable
+from fivespot.cli.console import reading, unusable
 from fivespot.providers.sdk import Provider
 from fivespot.runtime import ConfigError, FivespotError, SystemClock, configure_logging, connect
+from fivespot.runtime._files import read_limited
 from fivespot.runtime.clock import system_random
 from fivespot.runtime.manager.entrypoint import stop_on_signals, unless_stopped
 from fivespot.testing.conformance import (
@@ -41,6 +43,8 @@ from fivespot.testing.conformance import (
 from fivespot.testing.conformance.runner import Place, check_at
 
 from .provider_loader import load_providers
+
+_T = TypeVar("_T")
 
 _COMMAND_TIMEOUT = 120.0
 _OUTPUT_SHOWN = 300
@@ -211,7 +215,7 @@ def _subject(given: dict[str, Any]) -> Subject:
     kind: str = given["kind"]
     samples = Samples()
     if given["file"] is not None:
-        samples = read_samples(_read(given["file"]), source=str(given["file"]), kind=kind)
+        samples = _parse(given["file"], read_samples, kind)
     specs: dict[str, Spec | None] = {}
     for name in ("active", "inactive", "invalid", "soon"):
         own = _spec(given[f"spec_{name}"], kind)
@@ -238,7 +242,7 @@ def _subject(given: dict[str, Any]) -> Subject:
 
 
 def _spec(path: Path | None, kind: str) -> Spec | None:
-    return read_spec(_read(path), source=str(path), kind=kind) if path is not None else None
+    return _parse(path, read_spec, kind) if path is not None else None
 
 
 def _total(given: dict[str, Any]) -> float:
@@ -246,11 +250,10 @@ def _total(given: dict[str, Any]) -> float:
     return 60.0 + 12 * float(given["settle"]) + 4 * float(given["steady"])
 
 
-def _read(path: Path) -> str:
+def _parse(path: Path, parser: Callable[..., _T], kind: str) -> _T:
     try:
-        return decode_text(path.read_bytes())
-    except OSError as error:
-        raise ConfigError(f"{path}: {error.strerror or error}") from error
+        with reading(path):
+            return parser(decode_text(read_limited(path)), source=str(path), kind=kind)
     except UnicodeDecodeError as error:
         raise ConfigError(f"{path}: not UTF-8 text") from error
 

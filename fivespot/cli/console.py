@@ -16,6 +16,7 @@ from typing import Final, TextIO
 import click
 
 from fivespot.runtime import ConfigError
+from fivespot.runtime._files import OUT_OF_MEMORY
 
 WIDEST: Final = 100
 """Columns beyond which prose is hard to read."""
@@ -116,6 +117,16 @@ def unusable(what: object) -> Iterator[None]:
         yield
     except OSError as error:
         raise ConfigError(f"{what}: {error.strerror or error}") from error
+
+
+@contextmanager
+def reading(file: object) -> Iterator[None]:
+    """As :func:`unusable`, around the reading and parsing of a file, which may also exhaust the memory."""
+    try:
+        with unusable(file):
+            yield
+    except MemoryError:
+        raise ConfigError(f"{file}: {OUT_OF_MEMORY}") from None
 
 
 def write_file(option: str, path: str, content: bytes) -> None:

@@ -10,6 +10,7 @@ from typing import Final
 import click
 
 from fivespot.runtime import ConfigError, SystemClock
+from fivespot.runtime._files import read_limited
 from fivespot.schedule import ScheduleError
 from fivespot.schedule.market.catalog import Catalog
 from fivespot.schedule.market.exchange import Exchange, describe_withdrawals
@@ -28,11 +29,7 @@ def read_catalog(path: str | None) -> Catalog | None:
     if path is None:
         return None
     try:
-        with Path(path).open("rb") as file:
-            data = file.read(_MAX_BYTES + 1)
-        if len(data) > _MAX_BYTES:
-            raise ValueError(f"is larger than {_MAX_BYTES >> 20} MiB")
-        return Catalog.parse(data)
+        return Catalog.parse(read_limited(Path(path), most_bytes=_MAX_BYTES))
     except (OSError, ValueError) as error:
         raise ConfigError(f"--exchange-data {path}: {getattr(error, 'strerror', None) or error}") from None
 

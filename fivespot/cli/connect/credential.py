@@ -13,6 +13,7 @@ from typing import Any, Final
 from fivespot.cli.cluster.flags import ClusterFlags
 from fivespot.cli.console import unusable
 from fivespot.runtime import ConfigError
+from fivespot.runtime._files import read_limited
 from fivespot.runtime.client.connection import kubeconfig_files
 from fivespot.runtime.client.kubeconfig_context import KubeconfigContext, select_context
 
@@ -64,7 +65,7 @@ def _read_content(section: Mapping[str, Any], name: str) -> bytes:
     """Return the content of a field that is either inline or the name of a file; empty if it is absent."""
     if path := section.get(name):
         with unusable(f"the kubeconfig's {name} {path}"):
-            return Path(path).read_bytes()
+            return read_limited(Path(path))
     try:
         return base64.b64decode(section.get(f"{name}-data") or "")
     except (ValueError, TypeError):

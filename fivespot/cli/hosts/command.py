@@ -9,7 +9,7 @@ from typing import Any, Final
 import click
 
 from fivespot.api import names
-from fivespot.cli.console import echo_json, printable, unusable, warn
+from fivespot.cli.console import echo_json, printable, reading, unusable, warn
 from fivespot.cli.migrate.command import read_utf8, write_atomically
 from fivespot.cli.migrate.yaml_text import flow_line, replace_list
 from fivespot.cli.timeline.documents import STDIN, objects_of, read_file
@@ -41,14 +41,15 @@ def hosts(
     schedule = schedule if isinstance(schedule, dict) else {}
     listed = value_at(target, ("spec", "hosts"))
     listed = [each for each in listed if isinstance(each, dict)] if isinstance(listed, list) else []
-    raw, shown, account = read_file(file), "standard input" if file == STDIN else file, Account()
-    try:
-        entries = read_inventory(raw, Reading(titles, filters, sheet, specs, listed, schedule), account)
-        click.echo(f"{shown}: {count(len(entries), 'host')}", err=True)
-    except ConfigError as error:
-        raise ConfigError(f"{shown}: {printable(str(error))}") from None
-    finally:
-        _tell(shown, account)
+    raw, shown, account = read_file(file, text=False), "standard input" if file == STDIN else file, Account()
+    with reading(shown):
+        try:
+            entries = read_inventory(raw, Reading(titles, filters, sheet, specs, listed, schedule), account)
+            click.echo(f"{shown}: {count(len(entries), 'host')}", err=True)
+        except ConfigError as error:
+            raise ConfigError(f"{shown}: {printable(str(error))}") from None
+        finally:
+            _tell(shown, account)
     if into is not None:
         _write(Path(into), target, listed, entries)
     if output == "json":

@@ -11,6 +11,7 @@ from fivespot.api import InvalidObject, names, validate
 from fivespot.api.scheduledmachineset import MAX_HOSTS, Host, MemberMetadata
 from fivespot.lending.servers import server_at
 from fivespot.runtime import ConfigError
+from fivespot.runtime._files import refuse_binary
 from fivespot.schedule.freeze.encodings import decode_feed
 
 from .blocks import Account, Block, Filter, lines_text, read_blocks
@@ -51,6 +52,7 @@ def read_inventory(raw: bytes, reading: Reading, account: Account) -> list[Json]
     """Return one entry for each row that is a host, and record what became of the others.
 
     :raises ConfigError: with the line, the column and the remedy.
+    :raises OSError: the file is neither text nor a workbook.
     """
     rows, header = _from_workbook(raw, reading, account) if is_workbook(raw) else _from_csv(raw, reading)
     blocks = read_blocks(rows, header, reading.titles, reading.filters, account)
@@ -86,6 +88,7 @@ def read_inventory(raw: bytes, reading: Reading, account: Account) -> list[Json]
 def _from_csv(raw: bytes, reading: Reading) -> tuple[list[Row], Row]:
     if reading.sheet is not None:
         raise ConfigError("is no workbook; leave --sheet out")
+    refuse_binary(raw)
     text = decode_feed(raw).lstrip("\ufeff")
     found = [(best, each) for each in DELIMITERS if (best := _best_header(csv_rows(text, each), reading.titles))]
     other = other_format(text)

@@ -14,6 +14,7 @@ import click
 from fivespot.cli.console import colours, printable, warn
 from fivespot.cli.timeline.documents import STDIN, files_of, read_objects
 from fivespot.runtime import ConfigError
+from fivespot.runtime._files import read_limited
 
 from .conversion import identity
 from .migration import MigratedObject, migrate_objects
@@ -57,7 +58,7 @@ def _edit_files(migrated: Sequence[MigratedObject]) -> None:
 
 def read_utf8(file: str) -> str:
     try:
-        return Path(file).read_bytes().decode()
+        return read_limited(Path(file)).decode()
     except UnicodeDecodeError:
         raise ConfigError(f"{file}: only UTF-8 can be edited in place; save it as that. No file was changed") from None
 

@@ -10,8 +10,9 @@ from pathlib import Path
 from typing import Any, Final
 
 from fivespot.api.yaml_documents import decode_text, load_documents
-from fivespot.cli.console import unusable
+from fivespot.cli.console import reading
 from fivespot.runtime import ConfigError
+from fivespot.runtime._files import read_limited
 
 STDIN: Final = "-"
 _SUFFIXES: Final = (".json", ".yaml", ".yml")
@@ -38,21 +39,21 @@ def files_of(paths: Iterable[str]) -> Iterator[str]:
             raise ConfigError(f"{path}: the directory has no file that ends in {', '.join(_SUFFIXES)}")
 
 
-def read_file(path: str) -> bytes:
+def read_file(path: str, *, text: bool = True) -> bytes:
     """Read a file or standard input. Raises :class:`ConfigError`."""
-    with unusable(_shown(path)):
-        if path != STDIN:
-            return Path(path).read_bytes()
-        binary = getattr(sys.stdin, "buffer", None)
-        return sys.stdin.read().encode() if binary is None else bytes(binary.read())
+    with reading(_shown(path)):
+        source = getattr(sys.stdin, "buffer", None) if path == STDIN else Path(path)
+        # A stream without a buffer is a text in memory already.
+        return sys.stdin.read().encode() if source is None else read_limited(source, text=text)
 
 
 def objects_of(raw: bytes, path: str, warn: Callable[[str], None] | None) -> list[dict[str, Any]]:
     """As :func:`read_objects`, for the content of one file."""
     shown = _shown(path)
     try:
-        documents = enumerate(load_documents(decode_text(raw), shown, warn), 1)
-        return [obj for number, document in documents for obj in _objects(document, f"{shown}: document {number}")]
+        with reading(shown):
+            documents = enumerate(load_documents(decode_text(raw), shown, warn), 1)
+            return [obj for number, document in documents for obj in _objects(document, f"{shown}: document {number}")]
     except UnicodeDecodeError as error:
         raise ConfigError(f"{shown}: is not UTF-8 text") from error
     except RecursionError:

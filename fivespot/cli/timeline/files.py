@@ -12,7 +12,7 @@ from urllib.error import HTTPError
 from urllib.request import urlopen
 
 from fivespot.api.names import LABEL_CALENDAR, PROVIDER_API_VERSION
-from fivespot.cli.console import printable, warn
+from fivespot.cli.console import printable, reading, warn
 from fivespot.forecast.schedules import find_object, find_schedules
 from fivespot.providers.changefreeze.feeds import CONFIG_MAPS
 from fivespot.providers.changefreeze.spec import KIND
@@ -51,13 +51,14 @@ def read_files(paths: Iterable[str], zone: str | None) -> list[Json]:
         name = re.sub("[^a-z0-9]+", "-", file.stem.lower())[:200].strip("-") or "calendar"
         places = {(each, key) for each, key in missing if file.name == key or (each == name and not key)}
         places = places or (missing if len(missing) == 1 else set())
-        if not places:
-            while name in feeds:
-                name += "-2"
-            places = {(name, "")}
-            objects.append(_schedule(name, zone or _named_zone(raw)))
-        for each, key in places:
-            feeds.setdefault(each, {})[key or f"{file.stem}.ics"] = b64encode(raw).decode()
+        with reading(file):
+            if not places:
+                while name in feeds:
+                    name += "-2"
+                places = {(name, "")}
+                objects.append(_schedule(name, zone or _named_zone(raw)))
+            for each, key in places:
+                feeds.setdefault(each, {})[key or f"{file.stem}.ics"] = b64encode(raw).decode()
     return [*objects, *(_config_map(name, data) for name, data in feeds.items())]
 
 

@@ -6,8 +6,10 @@ from collections.abc import Sequence
 from pathlib import Path
 
 from fivespot.api.yaml_documents import decode_text
+from fivespot.cli.console import reading
 from fivespot.forecast.samples import Recording
 from fivespot.runtime import ConfigError
+from fivespot.runtime._files import read_limited
 
 
 def read_samples(texts: Sequence[str]) -> dict[str, Recording]:
@@ -21,9 +23,8 @@ def read_samples(texts: Sequence[str]) -> dict[str, Recording]:
         if not (name and path):
             raise ConfigError(f"--samples {text}: write NAME=FILE, with the name of a PrometheusSchedule")
         try:
-            found[name] = Recording(decode_text(Path(path).read_bytes()).encode())
-        except OSError as error:
-            raise ConfigError(f"--samples {path}: {error.strerror or error}") from None
+            with reading(f"--samples {path}"):
+                found[name] = Recording(decode_text(read_limited(Path(path))).encode())
         except ValueError as error:
             raise ConfigError(f"--samples {path}: {error}") from None
     return found
