@@ -35,9 +35,10 @@ def client_context(
     :raises ConfigError: a file cannot be used; the message names it.
     """
     for path in filter(None, (ca, certificate, key)):
-        # OpenSSL would search a wrong file to its end, however large it is.
+        # OpenSSL would search a wrong file to its end, however large it is. A pipe can be read only once.
         try:
-            read_limited(path)
+            if Path(path).is_file():
+                read_limited(Path(path))
         except OSError as error:
             if error.errno in (errno.EFBIG, errno.EILSEQ):
                 raise ConfigError(f"{path}: {error.strerror}") from error

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 import ssl
 from datetime import UTC, datetime
 from pathlib import Path
@@ -52,3 +53,11 @@ def test_verification_can_be_turned_off() -> None:
     context = client_context(ca=None, verify=False)
     assert context.verify_mode is ssl.CERT_NONE
     assert not context.check_hostname
+
+
+def test_an_authority_may_come_from_a_pipe() -> None:
+    reading, writing = os.pipe()
+    with os.fdopen(writing, "wb") as pipe:
+        pipe.write(trustme.CA().cert_pem.bytes())
+    with os.fdopen(reading, "rb"):
+        assert len(client_context(ca=Path(f"/dev/fd/{reading}")).get_ca_certs()) == 1
