@@ -58,6 +58,10 @@ class Desks:
 
         self.site.call(on_loop)
 
+    def break_join(self, number):
+        failure = "failed to provision RemoteMachine: failed to run command: Process exited with status 1"
+        self._hosts[f"192.0.2.{number}"].join = lambda *_: failure
+
 
 @pytest.fixture
 def desks(chromium):
@@ -114,3 +118,19 @@ def test_a_desk_that_returns_with_a_new_host_id_counts_once(desks, visit):
     expect(page.locator(".figure")).to_have_text("1 of 2 lent, 1 not confirmed")
     row(page, "lab-1").click()
     expect(page.get_by_role("dialog")).to_contain_text("from SN1 to SN9")
+
+
+def test_desks_with_two_problems_are_counted_alike_all_over_the_page(desks, visit):
+    for number in range(1, 5):
+        desks.set_fault(number, "off")
+        desks.break_join(number + 4)
+    desks.lend(12)
+    desks.site.skip_to(tuesday(8, 40))
+
+    page = visit(desks.site.address())
+    for counted in (page.locator(".figure"), row(page, "lab")):
+        expect(counted).to_contain_text("4 of 12 lent, 4 not confirmed, 8 not ready")
+    page.get_by_role("link", name="Not ready 8").click()
+    expect(page.locator("#count")).to_contain_text("8 machines")
+    fleet = visit(desks.site.address("view=fleet")).locator("#fleet")
+    expect(fleet.get_by_label("8 not ready")).to_be_visible()

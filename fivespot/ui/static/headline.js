@@ -1,16 +1,18 @@
 // The question of the hour: how many are lent while a schedule is open, and how many are back once it closes. Pure.
 
 import { number } from "./dom.js";
-import { isSilence } from "./problems.js";
+import { isSilence, problemOf } from "./problems.js";
 
-/** What keeps a machine from being simply lent or back, the worst first. Each machine counts under one at most. */
-const EXCEPTIONS = [
-  ["late", ({ kind }) => kind === "late"],
-  ["not confirmed", (problem) => problem.code === "NotConfirmed" && !isSilence(problem)],
-  ["not ready", ({ kind }) => kind === "unready"],
-  ["silent", isSilence],
+/** What keeps a machine from being simply lent or back, the worst first. As in the filters, it counts under each that it has. */
+const FAULTS = [
+  ["late", (machine) => problemOf(machine, "late")],
+  ["not confirmed", ({ troubles }) => troubles.some((each) => each.code === "NotConfirmed" && !isSilence(each))],
+  ["not ready", (machine) => problemOf(machine, "unready")],
 ];
-const exceptionOf = ({ troubles }) => EXCEPTIONS.find(([, applies]) => troubles.some(applies))?.[0];
+const isFaulty = (machine) => FAULTS.some(([, has]) => has(machine));
+/** Silence asks for nothing, so it is not told beside a fault. */
+const isOnlySilent = (machine) => machine.troubles.some(isSilence) && !isFaulty(machine);
+const EXCEPTIONS = [...FAULTS, ["silent", isOnlySilent]];
 
 /** Whether most of the machines that are left to their schedule are wanted. One straggler does not turn the question. */
 function isLending(machines) {
@@ -27,10 +29,9 @@ export function answers(machines) {
   return Object.entries(asked)
     .map(([word, groups]) => {
       const all = groups.flat();
-      const sorted = Map.groupBy(all, exceptionOf);
-      const ordinary = sorted.get(undefined) ?? [];
+      const ordinary = all.filter((machine) => !isFaulty(machine) && !isOnlySilent(machine));
       const n = ordinary.filter(({ lent, back, inDoubt }) => (word === "lent" ? lent : back && !inDoubt)).length;
-      const exceptions = EXCEPTIONS.filter(([name]) => sorted.has(name)).map(([name]) => [name, sorted.get(name).length]);
+      const exceptions = EXCEPTIONS.map(([name, has]) => [name, all.filter(has).length]).filter(([, count]) => count);
       return { word, n, of: all.length, exceptions };
     })
     .filter(({ of }) => of)
