@@ -120,6 +120,10 @@ def test_a_desk_that_returns_with_a_new_host_id_counts_once(desks, visit):
     expect(page.get_by_role("dialog")).to_contain_text("from SN1 to SN9")
 
 
+def green_share(area):
+    return area.locator(".meter .up").bounding_box()["width"] / area.locator(".meter").bounding_box()["width"]
+
+
 def test_desks_with_two_problems_are_counted_alike_all_over_the_page(desks, visit):
     for number in range(1, 5):
         desks.set_fault(number, "off")
@@ -130,7 +134,9 @@ def test_desks_with_two_problems_are_counted_alike_all_over_the_page(desks, visi
     page = visit(desks.site.address())
     for counted in (page.locator(".figure"), row(page, "lab")):
         expect(counted).to_contain_text("4 of 12 lent, 4 not confirmed, 8 not ready")
+    assert green_share(page.get_by_label("Now", exact=True)) == pytest.approx(4 / 12, abs=0.02)
     page.get_by_role("link", name="Not ready 8").click()
     expect(page.locator("#count")).to_contain_text("8 machines")
     fleet = visit(desks.site.address("view=fleet")).locator("#fleet")
     expect(fleet.get_by_label("8 not ready")).to_be_visible()
+    assert green_share(fleet) == pytest.approx(4 / 12, abs=0.02)

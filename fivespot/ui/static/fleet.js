@@ -13,18 +13,22 @@ const CALENDAR_NOTICE = 60 * DAY;
 const TABLE_ROWS = 200;
 
 const withProblem = (rows, kind) => rows.filter((row) => problemOf(row, kind));
-const meter = (counts) =>
-  h(
+
+/** An answer as a bar: the machines that it counts, those with a fault, and the rest. The text beside it says the same. */
+function meter({ word, n, of, faulty }) {
+  const parts = [[word === "lent" ? "up" : "off", n], ["late", faulty], ["unknown", of - n - faulty]];
+  return h(
     "div.meter",
-    { role: "img", "aria-label": counts.map(({ phase, n }) => `${n} ${phase}`).join(", ") || "No machines" },
-    counts.map(({ tone, n }) => h(`i.${tone}`, { style: `flex-grow: ${n}` })),
+    { "aria-hidden": true },
+    parts.filter(([, size]) => size).map(([tone, size]) => h(`i.${tone}`, { style: `flex-grow: ${size}` })),
   );
+}
 
 /** A link that turns a filter on, or off if it is on. */
-function chip(chosen, filter, value, tone, label, n) {
+function chip(chosen, filter, value, label, n, tone) {
   const on = chosen[filter] === value;
   const target = href({ phase: "", problem: "", [filter]: on ? "" : value });
-  return h("a.chip", { href: target, "aria-current": on }, dot(tone), label, " ", h("b", number(n)));
+  return h("a.chip", { href: target, "aria-current": on }, tone && dot(tone), label, " ", h("b", number(n)));
 }
 
 const card = (title, extra, ...body) =>
@@ -32,18 +36,17 @@ const card = (title, extra, ...body) =>
 
 export function summary(groups, chosen, view) {
   const machines = groups.flatMap((group) => group.machines);
-  const counts = phases(machines);
   const [main, other] = answers(machines);
   return [
     card(
       "Now",
       null,
       h("p.figure", main ? [h("b", number(main.n)), rest(main)] : "No machines"),
+      main && meter(main),
       other && h("p.besides", `On other schedules: ${inWords(other)}`),
-      meter(counts),
       h(
         "div.chips",
-        counts.map(({ phase, tone, n }) => chip(chosen, "phase", phase, tone, phase, n)),
+        phases(machines).map(({ phase, n }) => chip(chosen, "phase", phase, phase, n)),
       ),
     ),
     attention(groups, machines, chosen, view),
@@ -123,7 +126,7 @@ function attention(groups, machines, chosen, { zone, now }) {
     "Needs attention",
     h(
       "div.chips",
-      kinds.map(([kind, found]) => chip(chosen, "problem", filterFor(kind), kind, LABELS[kind], found.length)),
+      kinds.map(([kind, found]) => chip(chosen, "problem", filterFor(kind), LABELS[kind], found.length, kind)),
     ),
     entries.length ? entries : h("p.calm", dot("up"), "Nothing is late, held or in error."),
   );
@@ -147,17 +150,11 @@ export function fleetTable(groups, { zone, now }) {
       "tr",
       h("th", { scope: "row" }, h("a", { href: href({ view: "", namespace }) }, namespace)),
       h("td", h("a", { href: href({ view: "", namespace, cluster }) }, cluster || "(none)")),
-      h("td", answers(machines).map((answer) => h("div", h("b", number(answer.n)), rest(answer, ["late", "not ready"])))),
       h(
-        "td.phases",
-        meter(phases(machines)),
-        h(
-          "small",
-          phases(machines)
-            .map(({ phase, n }) => `${number(n)} ${phase}`)
-            .join(" · "),
-        ),
+        "td.now",
+        answers(machines).map((answer) => h("div", h("b", number(answer.n)), rest(answer, ["late", "not ready"]), meter(answer))),
       ),
+      h("td", h("small", phases(machines).map(({ phase, n }) => `${number(n)} ${phase}`).join(" · "))),
       problems,
       h(
         "td",

@@ -21,7 +21,7 @@ function isLending(machines) {
   return wanted > 0 && 2 * wanted >= following.length;
 }
 
-/** The answers for some machines, {word, n, of, exceptions}: one, or two where schedules differ, the larger first. */
+/** The answers for some machines, {word, n, of, faulty, exceptions}: one, or two where schedules differ, the larger first. */
 export function answers(machines) {
   const sides = Map.groupBy(machines, ({ parent }) => parent);
   const asked = { lent: [], back: [] };
@@ -32,7 +32,7 @@ export function answers(machines) {
       const ordinary = all.filter((machine) => !isFaulty(machine) && !isOnlySilent(machine));
       const n = ordinary.filter(({ lent, back, inDoubt }) => (word === "lent" ? lent : back && !inDoubt)).length;
       const exceptions = EXCEPTIONS.map(([name, has]) => [name, all.filter(has).length]).filter(([, count]) => count);
-      return { word, n, of: all.length, exceptions };
+      return { word, n, of: all.length, faulty: all.filter(isFaulty).length, exceptions };
     })
     .filter(({ of }) => of)
     .sort((a, b) => b.of - a.of);

@@ -25,18 +25,18 @@ export const LABELS = {
   reclaimed: "Reclaimed",
   margin: "Lead or lag",
 };
-const PHASE_TONES = new Map([
-  ["Active", "up"],
-  ["Pending", "starting"],
-  ["ShuttingDown", "grace"],
-  ["EmergencyRemove", "grace"],
-  ["HandingBack", "grace"],
-  ["HandbackTimedOut", "late"],
-  ["Error", "error"],
-  ["Inactive", "down"],
-  ["Disabled", "off"],
-  ["Terminated", "off"],
-]);
+const PHASES = [
+  "Active",
+  "Pending",
+  "ShuttingDown",
+  "EmergencyRemove",
+  "HandingBack",
+  "HandbackTimedOut",
+  "Error",
+  "Inactive",
+  "Disabled",
+  "Terminated",
+];
 
 export const compare = new Intl.Collator("en", { numeric: true }).compare;
 export const isActive = (schedule) => schedule.state === "active" || schedule.state === "forced-on";
@@ -152,7 +152,7 @@ export function filtered(schedules, { q = "", namespace, cluster, phase, problem
 
 /** Count machines by phase, the usual phases first. */
 export function phases(machines) {
-  const counts = new Map([...PHASE_TONES.keys()].map((phase) => [phase, 0]));
+  const counts = new Map(PHASES.map((phase) => [phase, 0]));
   for (const { phase } of machines) counts.set(phase, (counts.get(phase) ?? 0) + 1);
-  return [...counts].filter(([, n]) => n).map(([phase, n]) => ({ phase, n, tone: PHASE_TONES.get(phase) ?? "off" }));
+  return [...counts].filter(([, n]) => n).map(([phase, n]) => ({ phase, n }));
 }
