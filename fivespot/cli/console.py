@@ -10,6 +10,7 @@ import sys
 import textwrap
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager
+from itertools import pairwise, zip_longest
 from pathlib import Path
 from typing import Final, TextIO
 
@@ -21,6 +22,7 @@ from fivespot.runtime._files import OUT_OF_MEMORY
 WIDEST: Final = 100
 """Columns beyond which prose is hard to read."""
 _WIDEST_COMMAND: Final = 120
+_GAP: Final = "   "
 MOMENT: Final = re.compile(r"[A-Z][a-z]{2} \d{4}-\d\d-\d\d \d\d:\d\d")
 """The beginning of a time as commands show it."""
 _UNBROKEN: Final = re.compile(rf"{MOMENT.pattern}|\bfivespot [a-z]+(?: (?:-\S+|\S+/\S+))+|\bkubectl -n [^;]+")
@@ -52,9 +54,14 @@ def warn(text: str) -> None:
     click.secho(f"warning: {printable(text)}", fg="yellow", err=True, color=colours())
 
 
+def terminal_width() -> int | None:
+    """The width of standard output; None if that is not a terminal."""
+    return shutil.get_terminal_size().columns if sys.stdout.isatty() else None
+
+
 def text_width() -> int:
     """The width at which prose on standard output is wrapped."""
-    return min(shutil.get_terminal_size().columns, WIDEST) if sys.stdout.isatty() else WIDEST
+    return min(terminal_width() or WIDEST, WIDEST)
 
 
 def wrap(text: str, width: int, *, first: str = "", indent: str = "") -> list[str]:
@@ -83,12 +90,52 @@ def command_lines(command: str, indent: str) -> list[str]:
 
 def table(rows: Sequence[Sequence[str]]) -> str:
     """Align columns as kubectl does. Cells may be styled."""
-    widths = [max(len(click.unstyle(cell)) for cell in column) for column in zip(*rows, strict=True)]
+    widths = _widths(rows)
 
     def padded(cell: str, width: int) -> str:
         return cell + " " * (width - len(click.unstyle(cell)))
 
-    return "".join("   ".join(map(padded, row, widths)).rstrip() + "\n" for row in rows)
+    return "".join(_GAP.join(map(padded, row, widths)).rstrip() + "\n" for row in rows)
+
+
+def fitted_table(rows: Sequence[Sequence[str]], width: int, *, names: int) -> str:
+    """Do as :func:`table`, within a width: headings take two lines if need be, and further tables take the rest.
+
+    :param names: how many columns, from the first, each table repeats. They get half of the width at most, and a
+        longer name continues on the next line. They must not be styled.
+    """
+    if _span(_widths(rows)) > width:
+        upper, _, lower = zip(*(heading.rpartition(" ") for heading in rows[0]), strict=True)
+        rows = [upper, lower, *rows[1:]]
+    widths = _widths(rows)
+    if _span(widths) <= width:
+        return table(rows)
+    named = widths[:names]
+    while _span(named) > width // 2 and max(named) > 1:
+        named[named.index(max(named))] -= 1
+
+    def lines(row: Sequence[str], start: int, end: int) -> Iterator[Sequence[str]]:
+        cells = [*map(_pieces, row, named), *([cell] for cell in row[start:end])]
+        return zip_longest(*cells, fillvalue="")
+
+    starts = [names]
+    for column in range(names + 1, len(widths)):
+        if _span(named + widths[starts[-1] : column + 1]) > width:
+            starts.append(column)
+    parts = pairwise([*starts, len(widths)])
+    return "\n".join(table([line for row in rows for line in lines(row, *part) if any(line)]) for part in parts)
+
+
+def _widths(rows: Sequence[Sequence[str]]) -> list[int]:
+    return [max(len(click.unstyle(cell)) for cell in column) for column in zip(*rows, strict=True)]
+
+
+def _span(widths: Sequence[int]) -> int:
+    return sum(widths) + len(_GAP) * (len(widths) - 1)
+
+
+def _pieces(text: str, size: int) -> list[str]:
+    return [text[start : start + size] for start in range(0, len(text), size)]
 
 
 def echo_json(value: object) -> None:

@@ -10,7 +10,7 @@ from fivespot.cli.cluster.flags import FLEET_LIMIT, ClusterFlags
 from fivespot.cli.cluster.selection import parse_selector
 from fivespot.cli.cluster.session import Session
 from fivespot.cli.cluster.zones import zone_for_output
-from fivespot.cli.console import echo_json, progress, write_file
+from fivespot.cli.console import echo_json, progress, terminal_width, write_file
 from fivespot.cli.extras import require_modules
 from fivespot.cli.zones import local
 from fivespot.lending.kinds import ScheduleId
@@ -67,9 +67,8 @@ def report(
     elif output == "csv":
         click.echo(as_csv(found), nl=False)
     elif found.rows:
-        click.echo(
-            as_text(found, all_namespaces=all_namespaces or len({row.namespace for row in found.rows}) > 1), nl=False
-        )
+        namespaces = all_namespaces or len({row.namespace for row in found.rows}) > 1
+        click.echo(as_text(found, all_namespaces=namespaces, width=terminal_width()), nl=False)
     else:
         which = "no machines" if selector is None else "no machines with these labels"
         click.echo(f"{which}{'' if all_namespaces or names else ' in this namespace; try -A'}", err=True)

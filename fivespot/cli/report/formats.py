@@ -10,7 +10,7 @@ from collections.abc import Iterator
 from datetime import timedelta
 from typing import Final
 
-from fivespot.cli.console import table
+from fivespot.cli.console import WIDEST, fitted_table, table, wrap
 from fivespot.cli.timeline.formats import share
 from fivespot.cli.zones import local, moment
 from fivespot.runtime.objects import rfc3339
@@ -41,8 +41,11 @@ _NOT_TEXT: Final = re.compile(
 """The names that a spreadsheet takes for a formula, a number, a truth value or a date."""
 
 
-def as_text(report: Report, *, all_namespaces: bool) -> str:
-    """Return the table, with a line of totals and notes on what it cannot know."""
+def as_text(report: Report, *, all_namespaces: bool, width: int | None = None) -> str:
+    """Return the table, with a line of totals and notes on what it cannot know.
+
+    :param width: that of the terminal; without one, each row and each note is one line.
+    """
     by_namespace = report.by == "namespace"
     total_cells = _cells(report.total, report.zone)
     hidden = {heading for heading in _OCCASIONAL if total_cells[heading] in ("0", "0.0", "-", _UNKNOWN)}
@@ -59,7 +62,14 @@ def as_text(report: Report, *, all_namespaces: bool) -> str:
     lines += [line(row.namespace, row.name, _cells(row, report.zone)) for row in report.rows]
     if len(report.rows) > 1:
         lines.append(["TOTAL", *line("", "", total_cells)[1:]])
-    return "\n".join([f"Hours ready and hand-backs in {report.title}\n", table(lines), *_notes(report)]).rstrip() + "\n"
+    shown = fitted_table(lines, width, names=len(lines[0]) - len(headings)) if width else table(lines)
+
+    def prose(*texts: str) -> Iterator[str]:
+        for text in texts:
+            yield from wrap(text, min(width, WIDEST), indent="  ") if width else [text]
+
+    title = prose(f"Hours ready and hand-backs in {report.title}")
+    return "\n".join([*title, "", shown, *prose(*_notes(report))]).rstrip() + "\n"
 
 
 def as_json(report: Report) -> dict[str, object]:

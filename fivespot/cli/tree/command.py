@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import shutil
 import sys
 from collections.abc import Iterator, Sequence
 from typing import Final
@@ -17,7 +16,7 @@ from fivespot.cli.cluster.kinds import OPTIONAL_KINDS
 from fivespot.cli.cluster.session import Session
 from fivespot.cli.cluster.targets import read_target
 from fivespot.cli.cluster.zones import zone_for_output
-from fivespot.cli.console import colours, echo_json, shows, table
+from fivespot.cli.console import colours, echo_json, shows, table, terminal_width
 from fivespot.cli.zones import in_zone, zone_note
 from fivespot.lending.kinds import ScheduleId
 from fivespot.runtime import ConfigError
@@ -63,9 +62,9 @@ def _render(roots: Sequence[Branch], namespaces: bool, zone: Zone) -> str:
     rows = [[*row, in_zone(zone, detail)] for *row, detail in rows]
     if not namespaces:
         rows = [row[1:] for row in rows]
-    if sys.stdout.isatty():
+    if width := terminal_width():
         # Lines that wrap would break the branches.
-        room = max(shutil.get_terminal_size().columns - table(rows).index("DETAIL"), _SHORTEST_DETAIL)
+        room = max(width - table(rows).index("DETAIL"), _SHORTEST_DETAIL)
         rows = [[*row, detail if len(detail) <= room else f"{detail[: room - 3]}..."] for *row, detail in rows]
     text = table(rows)
     return text + zone_note(zone, text)

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import csv
+import re
 from dataclasses import replace
 from datetime import UTC, datetime
 
@@ -97,6 +98,38 @@ def test_the_table_has_a_row_for_each_machine_and_the_total() -> None:
         "b new - - - - - - - - - - no record",
         "TOTAL 212.0 ? 21 1 95 % 1 ? 95 % 5m 3m 2027-01-01",
     ]
+
+
+def figures(text, name):
+    """Return the cells that follow a name, in all tables."""
+    rows = [re.split(r" {3,}", line) for line in text.splitlines() if line.startswith(name)]
+    return [cell for row in rows for cell in row if re.fullmatch(r"[-?+%.\d m]+", cell)]
+
+
+@pytest.mark.parametrize("width", [40, 80, 120, 200])
+@pytest.mark.parametrize("namespaces", [False, True])
+def test_a_narrow_table_has_every_figure_and_the_whole_of_a_long_name(width, namespaces) -> None:
+    owner = "User/" + "z" * 70
+    detail = {"since": "2026-12-05T00:00:00Z", "monthMarks": "2027-01 m2 i3 u4 n5 q1\n"}
+    host = replace(record("host", "2027-01 9000 11 1 8 2 900 90\n", detail=detail), owners=[owner, "User/ana"])
+    report = build_report([host, replace(FLEET[0], owners=["User/ana"])], "2027-01", "owner", NOW)
+    wide, narrow = (as_text(report, all_namespaces=namespaces, width=each) for each in (None, width))
+    assert max(map(len, narrow.splitlines())) <= width < max(map(len, wide.splitlines()))
+    for name in ("TOTAL", "a  ") if namespaces else ("TOTAL", "User/ana", "User/z"):
+        assert sorted(figures(narrow, name)) == sorted(figures(wide, name)) != []
+    assert figures(narrow, "TOTAL") == figures(wide, "TOTAL")
+    assert narrow.split("\n\n")[1].count("z") == owner.count("z")
+
+
+def test_only_a_terminal_that_is_too_narrow_changes_the_table(rig, monkeypatch) -> None:
+    rig.wait(3600)
+    monkeypatch.setenv("COLUMNS", "80")
+    piped = rig.run("report").stdout
+    assert max(map(len, piped.splitlines())) > 80
+    monkeypatch.setattr("click.testing._NamedTextIOWrapper.isatty", lambda _: True)
+    assert max(map(len, rig.run("report").stdout.splitlines())) <= 80
+    monkeypatch.setenv("COLUMNS", "250")
+    assert rig.run("report").stdout.split("\n\n")[1] == piped.split("\n\n")[1]
 
 
 @pytest.mark.parametrize(
