@@ -77,10 +77,13 @@ def describe_teardown(due: datetime) -> str:
 
 
 def describe_silence(server: LentServer) -> str:
-    """Return what follows the name of a silent server in a sentence."""
+    """Return what follows the name of a silent server in a sentence.
+
+    Status keeps these words until the server joins again, so they have to be true before and after the stop time.
+    """
     since = f" since {rfc3339(server.silent_since)}" if server.silent_since else ""
     stop = f" at {rfc3339(server.stop_time)}" if server.stop_time else ""
-    return f"has been silent{since}, and its guard ends the lending by itself{stop}"
+    return f"has been silent{since}, and its guard was told to end the lending{stop}"
 
 
 def _has_heard(evidence: HostStatus) -> bool:

@@ -109,6 +109,7 @@ def test_a_desk_that_returns_with_a_new_host_id_counts_once(desks, visit):
     site.skip_to(tuesday(7, 30))
     page = visit(site.address())
     expect(page.locator(".figure")).to_have_text("1 of 2 back, 1 silent")
+    expect(page.get_by_label("Needs attention")).to_contain_text("was told to end the lending at 06:59")
 
     hosts = [desks.entry(1) | {"hostID": "SN9"}, desks.entry(2)]
     site.call(edit, site.client, SETS, "default/lab", {"spec": {"hosts": hosts}})

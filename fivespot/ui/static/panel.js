@@ -96,7 +96,7 @@ function machine(row, { why, tree, events, eventsNote, error }, view) {
         joined(state.phase, state.reason) || "Unknown",
         !why.headline.includes(state.message) && note(state.message),
       ),
-      fact("Drain begins", row.handback_start && moment(row.handback_start, view)),
+      fact(row.handback_start > view.now ? "Drain begins" : "Drain was due", row.handback_start && moment(row.handback_start, view)),
       fact("Gone by", row.handback_deadline && moment(row.handback_deadline, view)),
       reported && fact("Reported", joined(reported.type, reported.reason) || "Nothing", note(reported.message)),
       why.also.map((each) => fact(each.type, joined(each.status, each.reason), note(each.message))),
