@@ -14,11 +14,12 @@ from fivespot.contract.reclaim import Reclaim
 from fivespot.controllers.scheduledmachine import Snapshot, describe_step
 from fivespot.lending.cluster_api import Known
 from fivespot.lending.controls import CAUSES, Want
-from fivespot.lending.health import Announced, Health, State, health_of
+from fivespot.lending.health import PATIENCE, Announced, Health, State, health_of
 from fivespot.lending.owners import owners_of
 from fivespot.lending.problems import WORKLOAD_CONDITIONS, Code
 from fivespot.lending.servers import server_of
 from fivespot.lending.status import Status, mapping_at, read_instant
+from fivespot.runtime.objects import rfc3339
 from fivespot.views.explanation.coming import Next, coming
 from fivespot.views.explanation.judge import Evaluated
 from fivespot.views.explanation.live import Unread
@@ -313,7 +314,11 @@ def _schedule(evaluated: Evaluated) -> ScheduleFacts:
     since = read_instant(display.last_transition_time)
     if isinstance(resolution, Unresolved):
         return ScheduleFacts(name, False, None, resolution.reason, clean(resolution.message, _TEXT), since, None)
-    return ScheduleFacts(name, True, resolution.active, display.reason, display.message, since, evaluated.announced)
+    message, announced = display.message, evaluated.announced
+    if announced is not None and announced < evaluated.snapshot.now - PATIENCE:
+        # The provider's own message still foretells that change.
+        message = f"was to change at {rfc3339(announced)} and has not"
+    return ScheduleFacts(name, True, resolution.active, display.reason, message, since, announced)
 
 
 def _precedence(evaluated: Evaluated, schedule: ScheduleFacts) -> Iterator[Control]:

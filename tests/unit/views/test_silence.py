@@ -124,10 +124,14 @@ def test_a_capacity_and_a_set_whose_controller_missed_the_close_are_out_of_date(
 
 @pytest.mark.contract("B4.11")
 def test_nothing_is_as_wanted_behind_a_schedule_that_missed_its_close_and_doctor_says_so_once(site):
+    foretold = site.why("desk")["schedule"]["message"]
     site.machines.stop()
     site.rig.wait(660)
     assert site.all_problems() == [["OutOfDate"]] * 3
     assert site.errors() == ["ProviderSilent"]
+    missed = site.why("desk")["schedule"]
+    assert missed["message"] != foretold
+    assert missed["nextTransition"] in missed["message"]
     assert site.why("scap/batch")["remedies"][0]["code"] == "ExplainSchedule"
     site.machines = Running(site.rig, site.rig.system.manager())
     site.rig.wait(120)
