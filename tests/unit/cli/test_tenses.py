@@ -24,3 +24,12 @@ def test_the_stop_time_of_a_silent_server_passes_without_a_new_message(lab):
     lab.until(2, "08:00")
     assert lab.rig.named("lab-1").condition("HostVacated") == before
     assert foretold_too_late(lab, march(2, "08:00")) == []
+
+
+def test_what_status_says_of_a_guard_stays_true_if_no_manager_writes_it_again(lab):
+    lab.lend({})
+    lab.until(1, "20:30")
+    condition = lab.rig.named("lab-1").condition("HostVacated")
+    assert condition["reason"] == "Guarded"
+    assert re.search(INSTANT, condition["message"])
+    assert not FORETOLD.search(condition["message"])

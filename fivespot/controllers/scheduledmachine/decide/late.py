@@ -393,7 +393,7 @@ def _with_unreachable_guard(snapshot: Snapshot, found: Timeliness) -> Timeliness
         return found
     if evidence.vacated_time is not None or evidence.silent or (snapshot.machine and snapshot.machine.drained):
         return found
-    warning = f"the host's guard kills its jobs at {rfc3339(evidence.stop_time)}, without a drain"
+    warning = f"the host's guard was told to kill its jobs at {rfc3339(evidence.stop_time)}, without a drain"
     if found.condition is not None:
         return replace(found, condition=replace(found.condition, message=_add(found.condition.message, warning)))
     message = f"{PAUSE.name} passes no change on to the host; {warning}"

@@ -47,7 +47,7 @@ def host_vacated(host: Host, now: datetime, *, wanted: bool) -> Condition | None
     if evidence.vacated_time is not None:
         message = f"the server confirms that it was free at {rfc3339(evidence.vacated_time)} ({evidence.vacated_cause})"
         return Condition(ConditionType.HOST_VACATED, "True", Reason.RECEIPT_RECEIVED, message)
-    message = "the guard frees the server after the drain"
+    message = "the guard was told to free the server after the drain"
     if evidence.stop_time is not None:
         message += f", or else at {rfc3339(evidence.stop_time)}"
     return Condition(ConditionType.HOST_VACATED, "False", Reason.GUARDED, message)
