@@ -125,16 +125,20 @@ def definition(group: str, kind: str) -> dict[str, Any]:
 # Hello world -----------------------------------------------------------------------------------------------------
 
 
+@pytest.mark.parametrize(("file", "children"), [("notes.py", ["one"]), ("copies.py", ["one-draft", "one-final"])])
 def test_hello_world_owns_a_child_and_reports_what_the_server_refuses(
-    api: Api, place: str, start: Start, tmp_path: Path
+    api: Api, place: str, start: Start, tmp_path: Path, file: str, children: list[str]
 ) -> None:
-    program = tmp_path / "notes.py"
-    program.write_text(python_files(OVERVIEW)["notes.py"])
+    program = tmp_path / file
+    program.write_text(python_files(OVERVIEW)[file])
     note = {"apiVersion": "example.com/v1", "kind": "Note", "metadata": {"name": "one", "namespace": place}}
 
     def status() -> dict[str, Any]:
         found = api.get("example.com/v1", "Note", "one", place).get("status", {})
         return find_condition(found.get("conditions"), "Ready") or {}
+
+    def all_have(text: str) -> bool:
+        return all(data_of(api, place, child) == {"text": text} for child in children)
 
     with kind_of_ours(api, "notes.example.com"):
         crd = definition("example.com", "Note")
@@ -143,15 +147,15 @@ def test_hello_world_owns_a_child_and_reports_what_the_server_refuses(
         api.create(crd)
         create_when_served(api, {**note, "spec": {"text": "hello"}})
         start(program)
-        eventually(lambda: data_of(api, place, "one") == {"text": "hello"}, 30)
+        eventually(lambda: all_have("hello"), 30)
         eventually(lambda: status().get("status") == "True")
 
         api.patch("example.com/v1", "Note", "one", place, {"spec": {"not a key": "x"}})
         eventually(lambda: status().get("status") == "False" and "not a key" in status()["message"])
-        assert data_of(api, place, "one") == {"text": "hello"}
+        assert all_have("hello")
 
         api.patch("example.com/v1", "Note", "one", place, {"spec": {"not a key": None, "text": "bye"}})
-        eventually(lambda: data_of(api, place, "one") == {"text": "bye"}, 30)
+        eventually(lambda: all_have("bye"), 30)
         eventually(lambda: status().get("status") == "True")
 
 

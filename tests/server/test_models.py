@@ -137,4 +137,5 @@ def test_the_example_of_the_overview_runs(control_plane) -> None:
     code = python_files(Path(__file__).parents[2] / "docs" / "develop" / "library.md")["typed.py"]
     environ = {**os.environ, "KUBECONFIG": str(control_plane.admin_kubeconfig)}
     output = subprocess.check_output([sys.executable, "-c", code], env=environ, text=True)
-    assert datetime.fromisoformat(output.splitlines()[-1]).tzinfo is not None
+    created, logo = output.splitlines()[-2:]
+    assert (datetime.fromisoformat(created).tzinfo is not None, logo) == (True, "iVBORw==")
