@@ -15,6 +15,7 @@ from typing import Any, Final
 from fivespot.api import ConditionType, Reason, names
 from fivespot.contract import Resolved, read_provider
 from fivespot.contract.reclaim import Reclaim, deciding, with_emergency
+from fivespot.lending.causes import grouped
 from fivespot.lending.health import PATIENCE, Announced, Health, health_of, with_missed_booking
 from fivespot.lending.kinds import MACHINES, Children, LendableKind, ScheduleId
 from fivespot.lending.owners import Owners, owners_of
@@ -24,7 +25,6 @@ from fivespot.lending.servers import server_of
 from fivespot.lending.status import Status, mapping_at, read_instant, text_at, value_at
 from fivespot.runtime import Key, Object
 from fivespot.runtime.objects import group_of, rfc3339
-from fivespot.views.causes import grouped
 from fivespot.views.plain_words import plain
 from fivespot.views.troubles import problem_line, problem_word, told_troubles, with_changed_host_id
 from fivespot.views.urgency import Urgency, worst_urgency

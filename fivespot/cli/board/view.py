@@ -16,9 +16,9 @@ from rich.text import Text
 
 from fivespot.cli.console import wrap
 from fivespot.cli.zones import in_one_zone
+from fivespot.lending.causes import CauseKeys, grouped
 from fivespot.lending.kinds import Children, LendableKind
 from fivespot.runtime import Key
-from fivespot.views.causes import CauseKeys, grouped
 from fivespot.views.summaries import LendingSummary, ScheduleSummary, sets_with_members, worst_first
 from fivespot.views.wording import count, natural, whose
 

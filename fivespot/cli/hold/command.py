@@ -14,10 +14,10 @@ from fivespot.cli.cluster.selection import Selection
 from fivespot.cli.cluster.session import Session
 from fivespot.cli.console import colours, echo_json, progress, text_width, wrap
 from fivespot.cli.zones import in_zone, zone_note
+from fivespot.lending.causes import grouped
 from fivespot.runtime import ConfigError, Key
 from fivespot.runtime.objects import rfc3339
 from fivespot.schedule import Zone
-from fivespot.views.causes import grouped
 
 from .annotation import Annotator, Outcome, Terms
 from .holds import set_holds

@@ -12,9 +12,9 @@ import click
 
 from fivespot.cli.console import WIDEST, command_lines, wrap
 from fivespot.cli.zones import in_zone, stamp, zone_note
+from fivespot.lending.causes import CauseKeys, grouped
 from fivespot.runtime.objects import rfc3339
 from fivespot.schedule import Zone, load_zone
-from fivespot.views.causes import CauseKeys, grouped
 from fivespot.views.explanation.coming import Next
 from fivespot.views.explanation.document import to_json
 from fivespot.views.explanation.explain import Explanation, ScheduleFacts, Statement

@@ -8,6 +8,7 @@ from typing import Final, Protocol
 
 from fivespot.api import ConditionType
 from fivespot.contract.late import HELD_PAST_CLOSE
+from fivespot.lending.causes import CauseKeys
 from fivespot.lending.health import NOT_UP, PATIENCE, Silent, State
 from fivespot.lending.kinds import MACHINES, Children, LendableKind, ScheduleId
 from fivespot.lending.problems import Code, Problem, Severity
@@ -15,7 +16,6 @@ from fivespot.lending.status import items_at, read_instant, text_at
 from fivespot.providers.registry import SHIPPED
 from fivespot.runtime import Object, Resource
 from fivespot.runtime.objects import rfc3339
-from fivespot.views.causes import CauseKeys
 from fivespot.views.plain_words import plain
 from fivespot.views.reader import ClusterReader, list_schedules, optional_lendings, schedule_state
 from fivespot.views.summaries import LendingSummary, ScheduleSummary, summarize, summarize_schedule

@@ -6,9 +6,9 @@ from collections.abc import Container, Sequence
 
 from fivespot.api import Reason, names
 from fivespot.controllers.scheduledmachineset import left_by_set
+from fivespot.lending.causes import CauseKeys
 from fivespot.lending.problems import REMARKS
 from fivespot.runtime import Key, Object
-from fivespot.views.causes import CauseKeys
 from fivespot.views.reader import set_of
 from fivespot.views.summaries import LendingSummary
 

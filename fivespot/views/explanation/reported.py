@@ -8,13 +8,13 @@ from datetime import datetime
 from typing import Any, NamedTuple
 
 from fivespot.api import Reason, names
+from fivespot.lending.causes import CauseKeys, grouped
 from fivespot.lending.health import Silent
 from fivespot.lending.kinds import Children
 from fivespot.lending.problems import REMARKS, Code
 from fivespot.lending.status import HostNote
 from fivespot.runtime import ApiError, ConfigError
 from fivespot.runtime.objects import rfc3339
-from fivespot.views.causes import CauseKeys, grouped
 from fivespot.views.explanation.verdict import Remedy, Settled
 from fivespot.views.plain_words import plain
 from fivespot.views.reader import ClusterReader, schedule_state, set_of
