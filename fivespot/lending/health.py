@@ -125,7 +125,9 @@ class Awaited(NamedTuple):
         return None
 
 
-def unreported_lateness(deadline: Deadline, now: datetime, *, held: bool = False) -> Problem | None:
+def unreported_lateness(
+    deadline: Deadline, now: datetime, *, held: bool = False, guard_knew: bool = False
+) -> Problem | None:
     """Return the problem of a server that was last seen lent, if its deadline has passed.
 
     Condition Late needs a controller to write it, and a manager that is away is one cause of a late server.
@@ -133,7 +135,10 @@ def unreported_lateness(deadline: Deadline, now: datetime, *, held: bool = False
     if deadline.gone_by is None or deadline.at(now - PATIENCE).state is not DeadlineState.PASSED:
         return None
     message = f"it was to be back by {rfc3339(deadline.gone_by)}, and no controller has reported that it is"
-    return Problem(Code.LATE, HELD_PAST_CLOSE if held else HANDBACK_OVERDUE, message, deadline.gone_by)
+    if guard_knew:
+        message += "; its guard knew that time and should have freed it, which nothing confirms until a manager runs"
+    reason = HELD_PAST_CLOSE if held else HANDBACK_OVERDUE
+    return Problem(Code.LATE, reason, message, deadline.gone_by, guard_knew=guard_knew)
 
 
 class Health(NamedTuple):
@@ -171,7 +176,8 @@ class Health(NamedTuple):
         if self.deadline.gone_by is None or self.late_back:
             return health
         held = self.problem(Code.HELD) is not None
-        return health.with_problem(unreported_lateness(self.deadline, now, held=held))
+        guard_knew = self.guard_keeps(self.deadline.gone_by)
+        return health.with_problem(unreported_lateness(self.deadline, now, held=held, guard_knew=guard_knew))
 
     def guard_keeps(self, deadline: datetime | None) -> bool:
         """Whether the server's guard frees it by a deadline, even if no manager runs."""
@@ -307,7 +313,8 @@ def with_missed_booking(health: Health, status: Status, reclaims: Sequence[Recla
     booking = first_booking(reclaims, now) if reclaims else None
     if booking is None or not status.has_objects or health.late_back or health.is_free_by(booking.start):
         return health
-    return health.with_problem(unreported_lateness(Deadline(gone_by=booking.start), now))
+    guard_knew = health.guard_keeps(booking.start)
+    return health.with_problem(unreported_lateness(Deadline(gone_by=booking.start), now, guard_knew=guard_knew))
 
 
 def _awaited(status: Status, codes: set[Code], state: State) -> Awaited:

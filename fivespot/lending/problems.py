@@ -83,6 +83,7 @@ class Problem(NamedTuple):
     """Something that is wrong. Branch on ``code`` and ``reason``, never on ``message``.
 
     :param lasting: only a person can end it, although its reason usually passes by itself.
+    :param guard_knew: no manager has reported on a deadline, but the guard knew it and should have freed the server.
     """
 
     code: Code
@@ -90,6 +91,7 @@ class Problem(NamedTuple):
     message: str
     since: datetime | None = None
     lasting: bool = False
+    guard_knew: bool = False
 
     @property
     def severity(self) -> Severity:

@@ -36,6 +36,7 @@ _WORDS_BY_REASON: Final[dict[str, tuple[str, str]]] = {
     Reason.HOST_SILENT: ("silent", "is silent"),
 }
 """To people, "late" means that an owner lacks a server, and "not confirmed" that somebody has to check one."""
+_WITHOUT_MANAGER: Final = ("without a manager", "is without a manager")
 _NO_WORDS: Final = ("", "is in trouble")
 
 
@@ -53,6 +54,8 @@ def problem_line(problem: Problem) -> str:
 
 
 def _words(problem: Problem) -> tuple[str, str]:
+    if problem.guard_knew:
+        return _WITHOUT_MANAGER
     by_reason = None if problem.lasting else _WORDS_BY_REASON.get(problem.reason)
     return by_reason or _WORDS.get(problem.code, _NO_WORDS)
 

@@ -35,6 +35,8 @@ class Urgency(IntEnum):
 
 
 def urgency_of(problem: Problem) -> Urgency:
+    if problem.guard_knew:
+        return Urgency.FAULT
     if problem.code is Code.LATE and problem.reason not in (*NOT_UP, TEARDOWN_OVERDUE):
         return Urgency.LATE_BACK
     if problem.reason == Reason.HOST_SILENT:

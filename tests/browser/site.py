@@ -11,7 +11,7 @@ from typing import Any, TypeVar
 
 from anyio.from_thread import BlockingPortal, start_blocking_portal
 
-from fivespot.testing.cluster import EmbeddedCluster
+from fivespot.testing.cluster import EmbeddedCluster, RunningManager
 from fivespot.testing.system import EmbeddedSystem
 from fivespot.testing.virtual_time import PacedLoop
 from fivespot.ui import TokenViewers
@@ -31,6 +31,7 @@ class Site:
         self.client = system.cluster.client
         self.viewers = TokenViewers("management-eu")
         self.port = 0
+        self.manager: RunningManager | None = None
         self._skipping = asyncio.Lock()
 
     def call(self, work: Callable[..., Awaitable[T]], *arguments: Any) -> T:
@@ -76,9 +77,9 @@ def open_site(start: datetime, *, controllers: bool = True, **options: Any) -> I
         system = EmbeddedSystem(portal.call(lambda: EmbeddedCluster(start=start, stride=3600)), **options)
         stack.enter_context(portal.wrap_async_context_manager(system.cluster))
         stack.enter_context(portal.wrap_async_context_manager(system))
-        if controllers:
-            stack.enter_context(portal.wrap_async_context_manager(system.manager()))
         site = Site(portal, system)
+        if controllers:
+            site.manager = stack.enter_context(site.entered(system.manager()))
         stack.callback(site.stop_ui)
         site.start_ui()
         yield site

@@ -141,3 +141,17 @@ def test_desks_with_two_problems_are_counted_alike_all_over_the_page(desks, visi
     fleet = visit(desks.site.address("view=fleet")).locator("#fleet")
     expect(fleet.get_by_label("8 not ready")).to_be_visible()
     assert green_share(fleet) == pytest.approx(4 / 12, abs=0.02)
+
+
+@pytest.mark.contract("B4.13")
+def test_desks_whose_guards_knew_the_deadline_are_not_late_while_no_manager_runs(desks, visit):
+    desks.lend(3)
+    desks.site.skip_to(tuesday(6, 20))
+    desks.site.call(desks.site.manager.kill)
+    desks.site.skip_to(tuesday(7, 20))
+
+    page = visit(desks.site.address())
+    expect(page.locator(".figure")).to_contain_text("3 without a manager")
+    attention = page.get_by_label("Needs attention")
+    expect(attention).to_contain_text("guard knew that time")
+    expect(attention).not_to_contain_text("Late")

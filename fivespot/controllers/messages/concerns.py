@@ -138,7 +138,7 @@ def _present_handback(server: WatchedServer, health: Health, now: datetime) -> C
         return Concern(News.TEARDOWN_STUCK, teardown_topic(server), address, detail, late.since)
     if late is None or not health.late_back:
         return None
-    if late.since is not None and not server.reported_health.late_back and health.guard_keeps(late.since):
+    if late.since is not None and late.guard_knew:
         detail = (
             f"no manager has reported on the deadline of {rfc3339(late.since)}. The guards knew that time, and should "
             "have freed the servers. Until a manager runs again, nothing confirms that, and nothing is lent"

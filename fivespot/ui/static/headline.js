@@ -1,12 +1,13 @@
 // The question of the hour: how many are lent while a schedule is open, and how many are back once it closes. Pure.
 
 import { number } from "./dom.js";
-import { isSilence, problemOf } from "./problems.js";
+import { isSilence, lacksManager, problemOf } from "./problems.js";
 
 /** What keeps a machine from being simply lent or back, the worst first. As in the filters, it counts under each that it has. */
 const FAULTS = [
   ["late", (machine) => problemOf(machine, "late")],
   ["not confirmed", ({ troubles }) => troubles.some((each) => each.code === "NotConfirmed" && !isSilence(each))],
+  ["without a manager", ({ troubles }) => troubles.some(lacksManager)],
   ["not ready", (machine) => problemOf(machine, "unready")],
 ];
 const isFaulty = (machine) => FAULTS.some(([, has]) => has(machine));

@@ -34,6 +34,8 @@ const KINDS_BY_REASON = new Map([
 
 const urgency = (problem) => (problem ? (problem.urgency ?? FAULT) * PROBLEMS.length + PROBLEMS.indexOf(problem.kind) : NO_RANK);
 export const isSilence = (problem) => problem.urgency === SILENT;
+/** A deadline on which no manager has reported, and which the guard knew. Any other late return is more urgent. */
+export const lacksManager = ({ code, reason, urgency }) => code === "Late" && urgency === FAULT && !KINDS_BY_REASON.has(reason);
 export const rank = (row) => urgency(row?.problem);
 export const troubleFirst = (rows) => rows.toSorted((a, b) => rank(a) - rank(b));
 export const problemOf = (row, kind) => row.troubles.find((each) => each.kind === kind);
@@ -63,6 +65,7 @@ export function causeOf({ name, problem: { kind, label } }, text) {
 
 function kindOf(problem) {
   if (isSilence(problem)) return { kind: "warning", label: "Silent" };
+  if (lacksManager(problem)) return { kind: "stale", label: "Without a manager" };
   return KINDS_BY_REASON.get(problem.reason) ?? KINDS.get(problem.code);
 }
 

@@ -106,6 +106,7 @@ def read_lending(obj: Object, kind: LendableKind, now: datetime) -> tuple[Machin
     freeze = health.problem(Code.HELD)
     held = freeze or (None if cause else health.problem(Code.NO_VERDICT))
     reference = spec.schedule if isinstance(spec.schedule, dict) else {}
+    due_back = _due_back(situation, status, health, now)
     row = make_row(
         id=lending_id(kind, obj.key),
         namespace=head.namespace,
@@ -123,7 +124,8 @@ def read_lending(obj: Object, kind: LendableKind, now: datetime) -> tuple[Machin
         held_since=stamp(held and held.since),
         held_until=stamp(_end_of_hold(situation)) if freeze else None,
         overdue_since=stamp(first_missed_deadline(status, health)),
-        due_back=stamp(_due_back(situation, status, health, now)),
+        due_back=stamp(due_back),
+        guard_knows=health.guard_keeps(due_back),
         shutdown_end=stamp(_shutdown_end(situation, status, health)),
         **_state_fields(head, status, health),
         **_problem_fields(health),

@@ -88,6 +88,7 @@ class MachineRow(_Row, frozen=True, tag="machine"):
     :param held_until: the end of its hold, unless the stop or the Cluster's pause keeps it too.
     :param overdue_since: the first deadline that the present Machine missed, if its schedule has opened since.
     :param due_back: the deadline of what is lent now, also for a booking that no controller has reported yet.
+    :param guard_knows: its guard frees the server by ``due_back``, even if no manager runs.
     :param shutdown_end: when the grace period or drain that is under way ends with the machine gone, at the longest.
     :param vacated: when the server was free, by its guard's receipt.
     :param silent_since: since when its host is silent, if the guard is relied on.
@@ -141,6 +142,7 @@ class MachineRow(_Row, frozen=True, tag="machine"):
     held_until: int | None = None
     overdue_since: int | None = None
     due_back: int | None = None
+    guard_knows: bool = False
     shutdown_end: int | None = None
     vacated: int | None = None
     silent_since: int | None = None

@@ -63,7 +63,8 @@ def _with_unreported_lateness(row: MachineRow, now: datetime) -> MachineRow:
     late_back = row.late and row.late not in NOT_KEPT_FROM_OWNER
     if late_back or row.due_back is None or now.timestamp() < row.due_back:
         return row
-    late = unreported_lateness(Deadline(gone_by=_instant(row.due_back)), now, held=row.paused)
+    deadline = Deadline(gone_by=_instant(row.due_back))
+    late = unreported_lateness(deadline, now, held=row.paused, guard_knew=row.guard_knows)
     if late is None:
         return row
     others = (each for each in row.problems if each.code not in (Code.LATE, Code.AT_RISK))

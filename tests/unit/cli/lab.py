@@ -19,7 +19,7 @@ from fivespot.controllers.scheduledmachine import Timings
 from fivespot.controllers.scheduledmachineset import SETS
 from fivespot.controllers.scheduledmachineset import build as build_sets
 from fivespot.runtime import Key
-from fivespot.testing.cluster import EmbeddedCluster
+from fivespot.testing.cluster import EmbeddedCluster, RunningManager
 from fivespot.testing.clusterapi import SimulatedHosts
 from fivespot.testing.clusterapi.host import HostFault
 from fivespot.testing.system import EmbeddedSystem
@@ -44,8 +44,9 @@ def address(number: int) -> str:
 class Lab:
     """The set ``lab``, which lends ``lab-1``, ``lab-2`` and so on from 19:00 to 07:00 on weekdays."""
 
-    def __init__(self, rig: Rig, hosts: SimulatedHosts, stack: AsyncExitStack) -> None:
+    def __init__(self, rig: Rig, hosts: SimulatedHosts, stack: AsyncExitStack, manager: RunningManager) -> None:
         self.rig = rig
+        self.manager = manager
         self._hosts = hosts
         self._stack = stack
 
@@ -126,8 +127,8 @@ async def running_lab(runner: asyncio.Runner) -> AsyncIterator[Lab]:
         await cluster.install(scheduledmachineset.definition())
         await add_cluster(system)
         async with (
-            system.manager(timings=Timings(clock_check=_DAY)),
+            system.manager(timings=Timings(clock_check=_DAY)) as manager,
             cluster.manager(build_sets, name="5spot-fleet"),
             AsyncExitStack() as stack,
         ):
-            yield Lab(in_memory(system, runner=runner), hosts, stack)
+            yield Lab(in_memory(system, runner=runner), hosts, stack, manager)

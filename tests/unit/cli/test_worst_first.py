@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import io
+import json
 import re
 
 import pytest
@@ -153,3 +154,23 @@ def test_the_advice_to_end_a_reclaim_or_hold_works_for_whoever_asks(rig, monkeyp
     assert rig.run(advice.removeprefix("fivespot ")).exit_code == 0
     rig.wait(60)
     assert rig.json("why web")["remedies"] == []
+
+
+@pytest.mark.contract("B4.13")
+@pytest.mark.parametrize("guarded", [True, False])
+def test_without_a_manager_the_views_call_a_server_late_only_if_the_message_does(lab, tmp_path, guarded):
+    lab.until(2, "06:00")
+    lab.lend(*[{}] * 5, enforceOnHost=guarded)
+    post = lab.rig.do(lab.turn_messages_on(tmp_path))
+    lab.until(2, "06:20")
+    lab.rig.do(lab.manager.kill())
+    lab.until(2, "07:20")
+
+    views = {line: lab.run(line) for line in ("why sms/lab", "doctor --check machines", "tree")}
+    views |= {"top": top(lab, march(2, "07:20")), "message": post.inboxes["chat"][0].body}
+    for name, text in views.items():
+        said = in_one_line(text).lower()
+        assert (bool(re.search(r"\blate\b", said)), "without a manager" in said) == (not guarded, guarded), name
+    why = lab.rig.run("why sms/lab -o json")
+    assert why.exit_code == 1
+    assert json.loads(why.stdout)["health"]["problems"][0].items() >= {"code": "Late", "severity": "error"}.items()
