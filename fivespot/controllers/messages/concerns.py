@@ -12,20 +12,20 @@ from datetime import datetime, timedelta
 from typing import Final, NamedTuple
 
 from fivespot.api import ConditionType, Reason
-from fivespot.contract.late import NOT_READY_IN_TIME, TEARDOWN_OVERDUE
+from fivespot.contract.late import NODE_LOST, TEARDOWN_OVERDUE
 from fivespot.lending.controls import Want
-from fivespot.lending.health import OUTRANK_SCHEDULE, Health
+from fivespot.lending.health import NOT_UP, OUTRANK_SCHEDULE, Health
 from fivespot.lending.host import describe_doubt, left_in_doubt
 from fivespot.lending.host_status import UnconfirmedHandback
 from fivespot.lending.problems import Code, Problem
 from fivespot.runtime.objects import Key, rfc3339
 
-from .ledger import BRIEF_STAY, JOIN_BROKE_OFF, NO_DEADLINE, News
+from .ledger import BRIEF_STAY, JOIN_BROKE_OFF, LOST_FOR_DAYS, NO_DEADLINE, News
 from .servers import WatchedServer, machine_address
 
 _OBSTACLE_PATIENCE: Final = timedelta(hours=1)
-_ENDLESS_START: Final = timedelta(days=3)
-"""Stands for three missed windows where the schedule does not close."""
+_LONG_ABSENCE: Final = timedelta(days=3)
+"""Stands for three missed windows where the schedule does not close. It is longer than a weekend."""
 _DISTANT_CLOSE: Final = timedelta(days=7)
 """A close this long after the last verdict, such as that of a yearly freeze, protects none of the days before it."""
 _SMALLEST_SET: Final = 3
@@ -73,7 +73,7 @@ def concerns_of(server: WatchedServer, health: Health, now: datetime, *, set_fai
                 News.CANNOT_START, "launch", server.address, obstacle.message, obstacle.since, obstacle.reason
             )
     elif (missed := _lasting_miss(server, health, now, set_failed=set_failed)) and not _join_broke_off(server):
-        cause = BRIEF_STAY if missed.code is Code.START_MISSED and server.joined_last_window else ""
+        cause = _cause_of_miss(server, missed)
         yield Concern(News.NOT_JOINING, f"start {server.address}", server.address, missed.message, missed.since, cause)
 
 
@@ -182,9 +182,17 @@ def _lasting_miss(server: WatchedServer, health: Health, now: datetime, *, set_f
     if missed is not None and (set_failed or missed.reason == Reason.MISSED_REPEATEDLY):
         return missed
     late = health.problem(Code.LATE)
-    if late is not None and late.reason == NOT_READY_IN_TIME and _has_lasted(late, _ENDLESS_START, now):
-        return late._replace(message=f"{late.message}: {server.status.message}")
+    if late is not None and late.reason in NOT_UP and _has_lasted(late, _LONG_ABSENCE, now):
+        # Cluster API's conditions add nothing to the silence of a guard.
+        silent = health.guard is not None and health.guard.silent
+        return late if silent else late._replace(message=f"{late.message}: {server.status.message}")
     return None
+
+
+def _cause_of_miss(server: WatchedServer, missed: Problem) -> str:
+    if missed.code is Code.START_MISSED:
+        return BRIEF_STAY if server.joined_last_window else ""
+    return LOST_FOR_DAYS if missed.reason == NODE_LOST else ""
 
 
 def _has_lasted(problem: Problem, duration: timedelta, now: datetime) -> bool:

@@ -13,7 +13,7 @@ from fivespot.lending.problems import Code
 from fivespot.lending.status import text_at
 
 from .concerns import missing_deadline, teardown_topic
-from .ledger import NO_DEADLINE, Case, News
+from .ledger import LOST_FOR_DAYS, NO_DEADLINE, Case, News
 from .servers import Fleet, WatchedServer
 
 _ONLY_AT_CREATION: Final = (Reason.MACHINE_CREATION_FAILED, Reason.NODE_TAINTS_UNSUPPORTED, "")
@@ -44,9 +44,16 @@ def ending_of(case: Case, server: WatchedServer, health: Health, fleet: Fleet, n
             hidden = case.cause == PROVIDER_NOT_READY and _may_hide_failed_member(server, now)
             return News.CAN_START if _can_start(case, server, health) and not hidden else None
         case News.NOT_JOINING:
-            joined = server.last_ready > (case.due or case.since)
-            return News.JOINED if joined and not server.status.missed_windows else None
+            return News.JOINED if _has_joined(case, server) and not server.status.missed_windows else None
     return _end_of_handback(case, server, health, fleet)
+
+
+def _has_joined(case: Case, server: WatchedServer) -> bool:
+    began = case.due or case.since
+    if case.cause == LOST_FOR_DAYS:
+        # The history counts a lost server as lent until its window closes.
+        return server.status.ready or server.last_join > began
+    return server.last_ready > began
 
 
 def _can_start(case: Case, server: WatchedServer, health: Health) -> bool:

@@ -61,6 +61,8 @@ JOIN_BROKE_OFF: Final = "JoinBrokeOff"
 """The cause of a hand-back that is not confirmed, although the server was never lent."""
 BRIEF_STAY: Final = "BriefStay"
 """The cause of a missed window in which the server did join."""
+LOST_FOR_DAYS: Final = "LostForDays"
+"""The cause under ``NOT_JOINING`` of a server that did join, in a window that lasts for days."""
 NO_DEADLINE: Final = "NoDeadline"
 """The cause under ``CANNOT_START`` of a server that stays lent, because its schedule gives no verdict and no close."""
 

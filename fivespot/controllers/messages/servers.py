@@ -60,6 +60,7 @@ class WatchedServer:
     :param moved: clusterctl has copied it to another cluster, and deletes it here.
     :param confirmed: the uids of the Machines whose hand-back a person has confirmed.
     :param last_ready: until when it was last lent.
+    :param last_join: when it last became ready in a new window.
     :param missed_window: the opening of the last window, if it could have joined in it and did not.
     :param joined_last_window: it was ready at some time in the last window that has ended.
     :param windows: has the change of its schedule that a manager has to report next.
@@ -83,6 +84,7 @@ class WatchedServer:
     confirmed: frozenset[str]
     set_name: str
     last_ready: datetime
+    last_join: datetime
     missed_window: datetime | None
     joined_last_window: bool
     windows: Windows | None
@@ -161,6 +163,7 @@ def read_watched(obj: Object, settings: MessageSettings) -> WatchedServer:
         confirmed=confirmed_uids(obj.head.annotations),
         set_name=obj.head.labels.get(names.LABEL_SET, ""),
         last_ready=max((period.unwanted or _FOR_EVER for period in periods if period.ready), default=_LONG_AGO),
+        last_join=max((period.ready for period in periods if period.ready), default=_LONG_AGO),
         missed_window=_missed_window(health, periods),
         joined_last_window=next((period.ready is not None for period in reversed(periods) if period.unwanted), False),
         windows=windows,

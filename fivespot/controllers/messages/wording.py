@@ -17,7 +17,7 @@ from fivespot.lending.status import read_instant
 from fivespot.schedule import Zone
 from fivespot.schedule.intervals import seconds_of
 
-from .ledger import BRIEF_STAY, ENDINGS, JOIN_BROKE_OFF, NO_DEADLINE, Case, News, by_turns
+from .ledger import BRIEF_STAY, ENDINGS, JOIN_BROKE_OFF, LOST_FOR_DAYS, NO_DEADLINE, Case, News, by_turns
 from .owed import Owed
 
 Tone = Literal["info", "success", "warning", "failure"]
@@ -46,6 +46,8 @@ _LABELS_OF_CAUSES: Final = {
     (News.NOT_CONFIRMED, JOIN_BROKE_OFF): "not confirmed as back after a failed join",
     (News.NOT_JOINING, BRIEF_STAY): "failing to stay up",
     (News.JOINED, BRIEF_STAY): "able to stay up again",
+    (News.NOT_JOINING, LOST_FOR_DAYS): "not ready for three days",
+    (News.JOINED, LOST_FOR_DAYS): "ready again",
     (News.CANNOT_START, NO_DEADLINE): "lent without a deadline",
     (News.CAN_START, NO_DEADLINE): "no longer lent without a deadline",
 }

@@ -1,0 +1,79 @@
+"""What arrives about guarded servers that go off after their join, in a window of many days."""
+
+from __future__ import annotations
+
+from contextlib import AsyncExitStack, asynccontextmanager
+from datetime import timedelta
+
+import pytest
+
+from fivespot.api import names
+from fivespot.controllers.messages import controller, store
+from fivespot.testing.clusterapi import providers
+from support.health_check import health_check
+from support.messages import lent_with_messages
+from support.nights import SCHEDULES
+
+pytestmark = [pytest.mark.virtual_time, pytest.mark.contract("G11.2")]
+
+HOUR = 60
+DAY = 24 * HOUR
+
+
+@pytest.fixture(autouse=True)
+def rare_timers(monkeypatch):
+    monkeypatch.setattr(controller, "_LOOK_SECONDS", 60.0)
+    monkeypatch.setattr(store, "REPORT_INTERVAL", timedelta(hours=6))
+    monkeypatch.setattr(providers, "_JOIN_AGAIN", 1000.0)
+
+
+@asynccontextmanager
+async def off_since(minute, secret, *, until, replaced=False):
+    """Lend the server from the start of Monday, and again on Sunday."""
+    async with lent_with_messages(secret) as (night, post), AsyncExitStack() as stack:
+        if replaced:
+            await stack.enter_async_context(night.rig.cluster.manager(health_check))
+        windows = [{"from": "mon 00:01", "until": until}, {"from": "sun 00:00", "until": "sun 04:00"}]
+        night.rig.of(SCHEDULES).edit(windows=windows)
+        await night.until(minute)
+        night.host.fail("off")
+        yield night, post
+
+
+@pytest.mark.parametrize(("minute", "replaced"), [(30, False), pytest.param(20 * HOUR, True, marks=pytest.mark.costly)])
+async def test_it_is_told_after_three_days_and_neither_the_close_nor_a_confirmation_ends_that(
+    tmp_path, minute, replaced
+):
+    async with off_since(minute, tmp_path, until="fri 07:00", replaced=replaced) as (night, post):
+        await night.until(minute + 3 * DAY - HOUR)
+        assert post.counts() == {}
+        await night.until(minute + 3 * DAY + HOUR)
+        assert post.counts() == {"chat": 1}
+        await night.until(5 * DAY)
+        [handback] = night.status.unconfirmed
+        night.rig.annotate({names.ANNOTATION_CONFIRMED: handback.machine_uid})
+        night.host.recover()
+        await night.until(6 * DAY - 1)
+        assert (night.status.unconfirmed, post.counts()) == ((), {"chat": 1})
+        await night.until(6 * DAY + 5 * HOUR)
+        assert post.counts() == {"chat": 2}
+
+
+async def test_it_ends_when_the_server_is_ready_again_in_the_same_window(tmp_path):
+    async with off_since(30, tmp_path, until="sat 07:00", replaced=True) as (night, post):
+        await night.until(4 * DAY)
+        night.host.recover()
+        await night.until(4 * DAY + HOUR)
+        assert (night.status.ready, post.counts()) == (True, {"chat": 2})
+        await night.until(6 * DAY - 1)
+        assert post.counts() == {"chat": 2}
+
+
+@pytest.mark.parametrize("replaced", [False, pytest.param(True, marks=pytest.mark.costly)])
+async def test_a_desk_that_is_off_for_as_long_as_a_weekend_is_told_to_nobody(tmp_path, replaced):
+    # As from 16:00 on Friday to 09:00 on Monday.
+    async with off_since(30, tmp_path, until="wed 17:00", replaced=replaced) as (night, post):
+        await night.until(3 * DAY)
+        night.host.recover()
+        await night.until(6 * DAY + 5 * HOUR)
+        assert post.counts() == {}
