@@ -9,9 +9,10 @@ from fivespot.contract import clean
 from fivespot.contract.late import NODE_LOST, NOT_READY_IN_TIME, TEARDOWN_OVERDUE
 from fivespot.lending.health import Health
 from fivespot.lending.host_status import UnconfirmedHandback
+from fivespot.lending.join_errors import UNREACHABLE
 from fivespot.lending.problems import Code, Problem
 from fivespot.lending.servers import Server, read_server
-from fivespot.views.plain_words import UNREACHABLE, plain
+from fivespot.views.plain_words import plain
 from fivespot.views.urgency import Urgency, urgency_of
 
 _WORDS: Final = {

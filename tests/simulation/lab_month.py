@@ -25,7 +25,7 @@ from support.rig import in_memory
 
 from .recipients import Recipients
 
-__all__ = ["BROKEN_JOIN", "NO_LOGIN", "NO_ROUTE", "ZONE", "EventfulMonth", "LabMonth", "june"]
+__all__ = ["ZONE", "EventfulMonth", "LabMonth", "june"]
 
 ZONE = ZoneInfo("Europe/Berlin")
 NO_ROUTE = "no route to host"

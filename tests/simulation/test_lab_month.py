@@ -22,9 +22,10 @@ from fivespot.testing.clusterapi import providers
 from fivespot.testing.virtual_time import VirtualTimeLoop
 from support.rig import in_memory
 
-from .lab_month import BROKEN_JOIN, NO_LOGIN, NO_ROUTE, ZONE, EventfulMonth, LabMonth, june
+from .lab_month import ZONE, EventfulMonth, LabMonth, june
 from .recipients import OPERATORS
 
+NO_LOGIN, NO_ROUTE, BROKEN_JOIN = "refuses the SSH key", "off or unreachable", "with status 1"
 FAULTS = {
     "gpu-3": (NO_LOGIN, june(4, "19:00"), june(9, "19:00")),
     "gpu-4": (NO_ROUTE, june(15, "19:00"), june(19, "19:00")),

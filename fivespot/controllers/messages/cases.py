@@ -14,6 +14,7 @@ from typing import Final
 from msgspec.structs import replace
 
 from fivespot.contract import PROVIDER_NOT_READY
+from fivespot.lending.join_errors import read_join_error, with_plain_cause
 from fivespot.lending.server_view import Name
 from fivespot.runtime.objects import Key
 
@@ -144,7 +145,7 @@ def _with_concern(case: Case | None, server: WatchedServer, concern: Concern, no
         mailboxes=server.mailboxes if concern.news in RETURN_PROBLEMS else (),
         problem=concern.news,
         due=concern.due,
-        detail=_shortened(concern.detail),
+        detail=_with_advice(concern.detail, server),
         status_checksum=server.status_checksum,
         history_since=server.history_since,
         told={} if case is None or _is_new_obstacle(case, concern) else case.told,
@@ -159,6 +160,14 @@ def _with_concern(case: Case | None, server: WatchedServer, concern: Concern, no
 def _is_new_obstacle(case: Case, concern: Concern) -> bool:
     """Whether a concern follows the failure of a schedule, whose ending can be open for days after the repair."""
     return case.news is None and case.cause == PROVIDER_NOT_READY and concern.cause != case.cause
+
+
+def _with_advice(message: str, server: WatchedServer) -> str:
+    """Return a message of a status as the operators read it: a failed join has its plain cause, and what to do."""
+    detail = _shortened(with_plain_cause(message))
+    if (error := read_join_error(message, uses_kubeadm=server.uses_kubeadm)) is None:
+        return detail
+    return ": ".join(filter(None, (f"{detail}. To do", error.advice, error.command)))
 
 
 def _shortened(message: str) -> str:

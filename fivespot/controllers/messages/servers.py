@@ -16,6 +16,7 @@ from fivespot.contract.history import Period, read_history
 from fivespot.contract.history_windows import REPORT_PATIENCE, Windows, read_windows
 from fivespot.contract.reclaim import Reclaim, read_reclaims
 from fivespot.lending.bookings import MAX_RECLAIMS
+from fivespot.lending.child_kinds import KUBEADM_CONFIG
 from fivespot.lending.health import Health, health_of, with_missed_booking
 from fivespot.lending.host_status import LentServer, confirmed_uids
 from fivespot.lending.owners import owners_of
@@ -35,7 +36,12 @@ _LONG_AGO: Final = datetime.min.replace(tzinfo=UTC)
 _FOR_EVER: Final = datetime.max.replace(tzinfo=UTC)
 
 
+class _Embedded(msgspec.Struct):
+    kind: Any = None
+
+
 class _Spec(ServerFields, rename="camel"):
+    bootstrap_spec: _Embedded | None = None
     owners: Any = None
     handback: Any = None
 
@@ -89,6 +95,7 @@ class WatchedServer:
     joined_last_window: bool
     windows: Windows | None
     wants_deadline: bool
+    uses_kubeadm: bool
 
     @property
     def machine_uid(self) -> str:
@@ -168,6 +175,7 @@ def read_watched(obj: Object, settings: MessageSettings) -> WatchedServer:
         joined_last_window=next((period.ready is not None for period in reversed(periods) if period.unwanted), False),
         windows=windows,
         wants_deadline=spec.get("handback") is not None,
+        uses_kubeadm=text_at(spec, "bootstrapSpec", "kind") == KUBEADM_CONFIG,
     )
 
 

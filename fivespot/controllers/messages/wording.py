@@ -11,6 +11,7 @@ from datetime import datetime, timedelta
 from typing import Final, Literal, NamedTuple
 
 from fivespot.contract.quoting import INSTANT, QUOTATION
+from fivespot.lending.causes import CauseKeys
 from fivespot.lending.owner_words import owner_words
 from fivespot.lending.problems import Code
 from fivespot.lending.status import read_instant
@@ -146,19 +147,22 @@ class Wording:
 
     def _operators_section(self, news: News, label: str, cases: list[Case]) -> Section:
         heading = f"{label.capitalize()} ({len(cases):,})"
-        # Servers of one schedule mostly go wrong in the same way, which is then said once.
-        said_once = news not in ENDINGS and len(set(map(_in_general, cases[:_MOST_LISTED]))) == 1
+        listed = cases[:_MOST_LISTED]
+        examples = _examples(listed)
+        said_once = news not in ENDINGS and all(example is cases[0] for example in examples)
         if said_once:
-            names_itself = len(cases) > 1 and _in_general(cases[0]) != cases[0].detail
-            heading += f", such as {cases[0].name}" if names_itself else ""
+            verbatim = all(case.detail == cases[0].detail for case in listed)
+            heading += "" if verbatim else f", such as {cases[0].name}"
             heading += f": {self._detail(cases[0].detail)}"
         elif news is News.DELETED:
             heading += ": the ScheduledMachine is gone, which does not show that the server is free; check it for jobs"
         entries = []
-        for case in cases[:_MOST_LISTED]:
+        for case, example in zip(listed, examples, strict=True):
             owners = f"owned by {_inert(case.owners)}" if case.owners else "no owner named"
-            detail = "" if said_once or news in ENDINGS else f": {self._detail(case.detail)}"
-            entries.append(f"{case.namespace}/{_server(case)}, {owners}{detail}")
+            entry = f"{case.namespace}/{_server(case)}, {owners}"
+            if not said_once and news not in ENDINGS:
+                entry += f": {self._detail(case.detail) if example is case else f'as for {example.key}'}"
+            entries.append(entry)
         return Section(heading, entries, len(cases))
 
     def _owners_section(self, news: News, label: str, cases: list[Case]) -> Section:
@@ -204,9 +208,18 @@ def _groups(news: News, owed: Owed) -> list[_Group]:
     return [_Group(news, label, by_turns(by_label[label])) for label in sorted(by_label)]
 
 
-def _in_general(case: Case) -> str:
-    """Return the detail without the name that the server's objects have."""
-    return case.detail.replace(f" {case.name} ", " ")
+def _examples(cases: list[Case]) -> list[Case]:
+    """Return for each case the first that has gone wrong in the same way, so that each cause is said once."""
+    keys = CauseKeys()
+    first: dict[str, Case] = {}
+
+    def in_general(case: Case) -> str:
+        if case.news is News.NOT_JOINING or case.cause == JOIN_BROKE_OFF:
+            return keys.of(case.name, case.detail)
+        # The times of a hand-back tell how urgent it is.
+        return case.detail.replace(f" {case.name} ", " ")
+
+    return [first.setdefault(in_general(case), case) for case in cases]
 
 
 def _title(groups: list[_Group], *, to_owner: bool) -> str:

@@ -20,10 +20,12 @@ from fivespot.contract import (
 from fivespot.contract.guard import TAKE_BACK_COMMAND
 from fivespot.contract.late import HANDBACK_OVERDUE, NODE_LOST, NOT_READY_IN_TIME, late_reason
 from fivespot.contract.reclaim import read_reclaims
+from fivespot.lending.child_kinds import KUBEADM_CONFIG
 from fivespot.lending.cluster_api import Known
 from fivespot.lending.controls import CAUSES, Want
 from fivespot.lending.former_names import is_former_name
 from fivespot.lending.health import PATIENCE
+from fivespot.lending.join_errors import read_join_error
 from fivespot.lending.servers import server_of
 from fivespot.lending.status import mapping_at
 from fivespot.providers.shipped import SHIPPED
@@ -331,7 +333,14 @@ def _missed_start(evaluated: Evaluated) -> Iterator[Remedy]:
     head, missed = evaluated.snapshot.head, evaluated.status.condition(ConditionType.START_MISSED)
     if not missed.is_true or missed.reason == Reason.NOT_LAUNCHABLE or not evaluated.plan.want.down or head.deleting:
         return
+    bootstrap = evaluated.snapshot.spec.bootstrap
+    uses_kubeadm = bootstrap is not None and bootstrap.group_kind.kind == KUBEADM_CONFIG
+    error = read_join_error(missed.message, uses_kubeadm=uses_kubeadm)
     advice = "it tries again in its next window, so repair the server or its login by then; if the spec is wrong"
+    if error is not None and error.command:
+        yield Remedy("RepairJoin", error.advice, error.command)
+    elif error is not None:
+        advice = f"{error.advice}; it tries again in its next window; if the spec is wrong"
     yield Remedy("RepairStart", advice, _edit_command(head))
 
 

@@ -71,7 +71,7 @@ def test_a_refused_key_is_still_named_on_the_next_day(lab):
 def test_a_refusal_of_the_guard_is_explained(lab):
     lab.lend(HEALTHY, HEALTHY, NEVER_JOINS)
     lab.until(1, "19:01")
-    lab.fail_join(3, "failed to run command: Process exited with status 170")
+    lab.fail_join(3, "failed to run command: Process exited with status 174")
     lab.until(1, "19:10")
     lab.replay("operate/troubleshooting.md", "The guard refuses")
 

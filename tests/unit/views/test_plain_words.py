@@ -18,6 +18,8 @@ BACKUP = "pre-terminate.delete.hook.machine.cluster.x-k8s.io/backup"
         (f"{DIAL} [2001:db8::7]:22: connect: network is unreachable", "off"),
         (f"{DIAL} 10.0.0.7:22: connect: connection refused", "port"),
         (f"{DIAL}: lookup gpu-7.lab.test on 10.96.0.10:53: no such host", "DNS"),
+        ("failed to upload file: failed to create directory: Process exited with status 1", "sudo"),
+        ("failed to upload file: can't access stat command: sudo error: sudo required: user is not root", "password"),
         ("failed to parse ssh key: ssh: no key found", "Secret"),
         ("failed to run command: Process exited with status 127", "127"),
         ("failed to run command: read tcp 10.0.0.7:22: i/o timeout", "breaks off"),

@@ -7,12 +7,12 @@ from __future__ import annotations
 
 import json
 from datetime import datetime, timedelta
-from typing import Final
 
 from fivespot.api import Phase, Reason, names
 from fivespot.guard import REFUSALS
 from fivespot.lending.child_kinds import BACK_OFF, KUBEADM_CONFIG, REMOTE_FINALIZER
 from fivespot.lending.cluster_api import Known, MachineView
+from fivespot.lending.join_errors import REFUSED, read_join_error
 from fivespot.lending.status import read_instant
 from fivespot.runtime.objects import replace
 from fivespot.runtime.telemetry import EventNote
@@ -20,10 +20,6 @@ from fivespot.runtime.telemetry import EventNote
 from ..observe.snapshot import Child, ChildRole, Complaint, Question, Snapshot
 from .common_plans import ask, waking
 from .plan import PatchMachine, Plan, Repair, with_repairs
-
-_KUBEADM_PREFLIGHT: Final = "sudo kubeadm join phase preflight --config /run/kubeadm/kubeadm-join-config.yaml"
-_KUBEADM_FAILED: Final = 1
-"""Another exit status comes from another command, such as one of ``preKubeadmCommands``."""
 
 
 def while_starting(snapshot: Snapshot, plan: Plan, machine: MachineView) -> Plan:
@@ -42,18 +38,16 @@ def while_starting(snapshot: Snapshot, plan: Plan, machine: MachineView) -> Plan
     what = "has no bootstrap data" if child.role is ChildRole.BOOTSTRAP else "is not provisioned"
     problem = _with_complaint(what, complaint)
     if machine.guarded and (refusal := REFUSALS.get(complaint.exit_status)):
-        problem = f"{what}, because the guard has refused the join: {refusal.cause}"
-        repair = Repair(f"{refusal.remedy}; for the details, run on the server", "journalctl -t fivespot-host")
-    elif complaint.exit_status:
-        advice = "a command of the join has failed on the server, and the log of the provider's Pod names it"
-        uses_kubeadm = machine.bootstrap is not None and machine.bootstrap.group_kind.kind == KUBEADM_CONFIG
-        if uses_kubeadm and complaint.exit_status == _KUBEADM_FAILED:
-            repair = Repair(f"{advice}; to see what kubeadm objects to, run on the server", _KUBEADM_PREFLIGHT)
-        else:
-            repair = Repair(f"{advice}; to find that Pod", "kubectl get pods -A -l cluster.x-k8s.io/provider")
-    else:
+        problem = f"{what}, because {REFUSED}: {refusal.cause}"
+    uses_kubeadm = machine.bootstrap is not None and machine.bootstrap.group_kind.kind == KUBEADM_CONFIG
+    error = read_join_error(_about(child, problem), uses_kubeadm=uses_kubeadm)
+    if error is None:
         advice = f"correct spec.{child.role.field}, which replaces the Machine, or what the provider names"
         repair = Repair(advice, _kubectl("describe", child))
+    elif error.command:
+        repair = Repair(error.advice, error.command)
+    else:
+        repair = Repair(f"{error.advice}; to see what the provider reports", _kubectl("describe", child))
     return _stalled(plan, Reason.PROVISIONING_STALLED, child, problem, (repair, *_wake(child)))
 
 
@@ -143,8 +137,12 @@ def _with_complaint(what: str, complaint: Complaint) -> str:
     return f"{what}, and its provider {says}"
 
 
+def _about(child: Child, problem: str) -> str:
+    return f"{child.group_kind.kind} {child.head.name} {problem}"
+
+
 def _stalled(plan: Plan, reason: Reason, child: Child, problem: str, repairs: tuple[Repair, ...]) -> Plan:
-    message = f"{child.group_kind.kind} {child.head.name} {problem}"
+    message = _about(child, problem)
     event = EventNote(
         reason=reason, message=with_repairs(message, repairs), warning=True, once=f"{child.head.uid}/{reason}"
     )

@@ -8,6 +8,7 @@ import pytest
 
 from fivespot.api import names
 from fivespot.contract.history import read_history
+from fivespot.lending.join_errors import UNREACHABLE
 from fivespot.testing.clusterapi.workload import set_node_ready
 from support.messages import OWNER, lent_with_messages
 from support.nights import SCHEDULES, SSH, hours
@@ -49,7 +50,7 @@ async def test_three_missed_windows_are_told_once_with_their_cause_and_once_when
             assert len(post.titles("chat")) == messages
             await night.stop_manager()
             await night.start_manager()
-        assert "over SSH" in post.inboxes["chat"][0].body
+        assert UNREACHABLE in post.inboxes["chat"][0].body
         totals = totals_of(desk)
         assert (totals.missed_starts, totals.late_starts, totals.handbacks) == (4, 0, 0)
         night.hosts["198.51.100.0"].recover()

@@ -70,13 +70,22 @@ def test_only_an_exit_status_of_the_guard_is_translated_and_none_is_blamed_on_th
     assert "infrastructureSpec" not in plan.events[0].message
 
 
-@pytest.mark.parametrize(("status", "program"), [(1, "sudo kubeadm"), (99, "kubectl")])
-def test_only_kubeadms_own_exit_status_leads_to_its_preflight_checks(status, program):
+@pytest.mark.parametrize(
+    ("step", "status", "program"),
+    [
+        ("failed to run command", 1, "sudo kubeadm"),
+        ("failed to run command", 99, "kubectl"),
+        ("failed to run command", 141, "kubectl"),
+        ("failed to upload file: failed to create directory", 1, "sudo -n"),
+    ],
+)
+def test_only_kubeadms_own_exit_status_leads_to_its_preflight_checks(step, status, program):
     config = replace(machine().bootstrap, group_kind=GroupKind("bootstrap.cluster.x-k8s.io", "KubeadmConfig"))
     joining = snapshot(
         machine=machine(bootstrap=config, bootstrap_data="x"), cluster=replace(CLUSTER, initialized=True)
     )
-    plan = decide(replace(joining, answers=Answers(complaint=replace(FAILED, exit_status=status))))
+    complaint = read_complaint(obj(status={"failureMessage": f"{step}: Process exited with status {status}"}))
+    plan = decide(replace(joining, answers=Answers(complaint=complaint)))
     assert plan.repairs[0].command.startswith(program)
 
 
