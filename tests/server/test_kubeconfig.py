@@ -375,7 +375,7 @@ async def test_a_server_sees_of_us_what_it_sees_of_kubectl(
 
 def prepared(files: Files) -> Files:
     files.ca.cert_pem.write_to_path(files.folder / "ca.crt")
-    issued = files.ca.issue_cert(common_name="jane")
+    issued = files.ca.issue_cert("person.invalid", common_name="jane")
     files.write("jane.crt", b"".join(blob.bytes() for blob in issued.cert_chain_pems).decode())
     files.write("jane.key", issued.private_key_pem.bytes().decode())
     files.write("tokens/new", "new\n")

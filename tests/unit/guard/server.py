@@ -188,7 +188,7 @@ class Server:
 
     def issue_certificate(self) -> None:
         issued = trustme.CA().issue_cert(
-            common_name=f"system:node:{self.api.node_name}", organization_name="system:nodes"
+            "kubelet.invalid", common_name=f"system:node:{self.api.node_name}", organization_name="system:nodes"
         )
         text = issued.private_key_and_cert_chain_pem.bytes().decode()
         self.write(f"{self.layout.kubelet_folder}/pki/kubelet-client-current.pem", text)

@@ -80,7 +80,7 @@ class Pki:
 
     def client(self, name: str, not_after: datetime | None = None) -> tuple[str, str]:
         """PEM texts of a certificate and its key."""
-        issued = self.ca.issue_cert(common_name=name, not_after=not_after)
+        issued = self.ca.issue_cert("person.invalid", common_name=name, not_after=not_after)
         chain = b"".join(blob.bytes() for blob in issued.cert_chain_pems).decode()
         return chain, issued.private_key_pem.bytes().decode()
 
