@@ -142,7 +142,7 @@ async def test_the_error_of_a_task_group_stays_although_its_other_call_goes_on(c
 
     async with cluster.manager(programs.ask_two_services(service.query, fail)):
         await until(cluster, lambda: len(failures) >= 3)
-        assert "ExceptionGroup" in (await readiness(cluster, WIKIS))[0][2]
+        assert "LookupError" in (await readiness(cluster, WIKIS))[0][2]
         service.released.set()
 
 
