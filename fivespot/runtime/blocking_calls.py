@@ -81,7 +81,9 @@ def advice_on_threads() -> str:
 
 
 def _fewer_calls(bound: ThreadBound) -> str:
-    return f"set workers to {bound.size}, or lower if a run makes several calls at once"
+    if bound.workers > bound.size:
+        return f"set workers to {bound.size}"
+    return f"set workers below its present {bound.workers}, or make fewer calls at once"
 
 
 class HungCallGuard(OverrunWatch):

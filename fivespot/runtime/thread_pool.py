@@ -33,13 +33,15 @@ THREADS_PER_CALLER: Final = min(32, (os.cpu_count() or 1) + 4)
 """The size of asyncio's own pool."""
 THREADS_PER_CONTROLLER: Final = 32
 """The bound of a controller, unless it was given more workers. asyncio's own pool is never larger."""
+SPARE_THREADS: Final = 8
+"""Beyond a bound that retries of hung calls have helped to fill, for the keys that have no hung call.
+
+A reserve within the bound would starve programs that go on to a fallback while an abandoned call still runs."""
 EXIT_SECONDS: Final = 15.0
 """The least time for which a loop that closes waits for calls that were not hung before the stop."""
 _IDLE_SECONDS: Final = 300.0
 """After so long an idle thread ends, unless few are left. It outlasts the usual intervals between two calls."""
 _NAMED_IN_LOG: Final = 10
-_RETRIES: Final = "retries"
-"""Names the half of a controller's threads for keys that have a hung call already. The rest stays for other keys."""
 REMEDY: Final = "set a time limit in the blocking call itself, and restart the program if it never returns"
 
 _log = structlog.get_logger(__name__)
@@ -47,10 +49,14 @@ _log = structlog.get_logger(__name__)
 
 @dataclass(slots=True, eq=False)
 class ThreadBound:
-    """The number of threads that the runs and timers of one controller have together, hung calls included."""
+    """The number of threads that the runs and timers of one controller have together, hung calls included.
+
+    :ivar workers: of the controller, for the advice to one whose runs wait for threads.
+    """
 
     controller: str
     size: int = THREADS_PER_CONTROLLER
+    workers: int = 0
 
 
 class Caller(msgspec.Struct):
@@ -81,23 +87,22 @@ current_caller: ContextVar[Caller] = ContextVar("current_caller", default=_NOBOD
 class _Call(futures.Future[Any]):
     """One function for a thread.
 
-    :param is_retry: the caller's key has a hung call.
     :ivar limits: the name and size of each group of threads in which it needs a place, in the order of taking them.
+    :ivar is_retry: its key had a hung call when it was made.
     :ivar delays_exit: it may still do useful work, so a process that ends waits for it.
     :ivar wakes_caller: its end will have its key run again.
     """
 
-    def __init__(self, executor: ThreadPool, work: Callable[[], object], caller: Caller, *, is_retry: bool) -> None:
+    def __init__(self, executor: ThreadPool, work: Callable[[], object], caller: Caller) -> None:
         super().__init__()
         self._executor = executor
         self._work = work
         self.caller = caller
         self.limits: dict[Hashable, int] = {(caller.owner, caller.key): THREADS_PER_CALLER}
         if caller.bound is not None:
-            if is_retry:
-                self.limits[caller.bound, _RETRIES] = caller.bound.size // 2
             self.limits[caller.bound] = caller.bound.size
         self.has_thread = False
+        self.is_retry = False
         self.delays_exit = True
         self.wakes_caller = False
 
@@ -125,12 +130,15 @@ abandoned_calls: Final[set[_Call]] = set()
 class _Places:
     """A limited number of places for calls, and the calls that wait for one, in the order of their arrival.
 
+    :ivar spare: the calls that run beside full places: one for each retry among those, and ``spare_size`` at most.
     :ivar starved: the owners and keys whose attempts timed out waiting here, each with what runs it again.
     :ivar reported: the log has said that hung calls hold the places.
     """
 
     size: int
+    spare_size: int = 0
     taken: set[_Call] = field(default_factory=set)
+    spare: set[_Call] = field(default_factory=set)
     waiting: OrderedDict[_Call, None] = field(default_factory=OrderedDict)
     starved: OrderedDict[Hashable, Callable[[], None]] = field(default_factory=OrderedDict)
     reported: bool = False
@@ -139,22 +147,33 @@ class _Places:
     def full(self) -> bool:
         return len(self.taken) >= self.size
 
+    @property
+    def has_spare(self) -> bool:
+        return len(self.spare) < min(self.spare_size, sum(call.is_retry for call in self.taken))
+
     def enter(self, call: _Call) -> bool:
         """Give a call a place, or let it wait; return whether it has one."""
-        if call in self.taken or not self.full:
-            self.taken.add(call)
+        if call in self.taken or call in self.spare:
             return True
-        self.waiting[call] = None
-        return False
+        if not self.full:
+            self.taken.add(call)
+        elif not call.is_retry and self.has_spare:
+            self.spare.add(call)
+        else:
+            self.waiting[call] = None
+        return call not in self.waiting
 
     def leave(self, call: _Call) -> _Call | None:
         """Remove a call, and return the one that takes its place."""
         self.waiting.pop(call, None)
         self.taken.discard(call)
-        if not self.waiting or self.full:
+        self.spare.discard(call)
+        if not self.waiting or (self.full and not self.has_spare):
             return None
-        following, _ = self.waiting.popitem(last=False)
-        self.taken.add(following)
+        following = next((each for each in self.waiting if not (self.full and each.is_retry)), None)
+        if following is not None:
+            del self.waiting[following]
+            self.enter(following)
         return following
 
     def wake_starved(self) -> None:
@@ -186,17 +205,16 @@ class ThreadPool(futures.ThreadPoolExecutor):
         self._closed = False
 
     def submit(self, fn: Callable[P, T], /, *args: P.args, **kwargs: P.kwargs) -> futures.Future[T]:
-        caller = current_caller.get()
+        call = _Call(self, partial(fn, *args, **kwargs), current_caller.get())
         with self._lock:
-            own = self._places.get((caller.owner, caller.key))
-            is_retry = own is not None and not own.taken.isdisjoint(abandoned_calls)
-            call = _Call(self, partial(fn, *args, **kwargs), caller, is_retry=is_retry)
+            own = self._places.get((call.caller.owner, call.caller.key))
+            call.is_retry = own is not None and not own.taken.isdisjoint(abandoned_calls)
             try:
                 self._admit(call)
             except RuntimeError:  # no thread can be started
                 self._release(call)
                 raise
-        if not call.has_thread and (limit := caller.impatient_limit) is not None:
+        if not call.has_thread and (limit := call.caller.impatient_limit) is not None:
             with suppress(RuntimeError):  # the attempt is over
                 limit.reschedule(0)
         return call
@@ -217,18 +235,16 @@ class ThreadPool(futures.ThreadPoolExecutor):
         """Remove an abandoned call that has not begun, and report a bound that hung calls have filled."""
         bound = call.caller.bound
         with self._lock:
-            retries = self._places.get((bound, _RETRIES))
-            places = retries if retries is not None and call in retries.waiting else self._places.get(bound)
+            places = self._places.get(bound)
             hung = len(places.taken & abandoned_calls) if places is not None and places.full else 0
             if not call.has_thread:
                 call.caller.starved |= hung > 0
                 self._release(call)
-            if bound is None or places is None or places.reported or not (call.caller.starved or hung == places.size):
+            if bound is None or places is None or places.reported or not (call.caller.starved or hung == bound.size):
                 return
             places.reported = True
-        whom = "the retries of their objects" if places is retries else "the controller"
-        text = f"hung blocking calls leave {whom} no thread, so further calls wait; {REMEDY}"
-        _log.warning(text, controller=bound.controller, threads=places.size, hung=hung)
+        text = f"hung blocking calls leave the controller no thread, so further calls wait; {REMEDY}"
+        _log.warning(text, controller=bound.controller, threads=bound.size, hung=hung)
 
     def unfinished(self) -> set[_Call]:
         with self._lock:
@@ -261,7 +277,7 @@ class ThreadPool(futures.ThreadPoolExecutor):
         """Start a call once it has a place within each of its limits."""
         for name, size in call.limits.items():
             if name not in self._places:
-                self._places[name] = _Places(size)
+                self._places[name] = _Places(size, SPARE_THREADS if name is call.caller.bound else 0)
             if not self._places[name].enter(call):
                 call.caller.waited |= name is call.caller.bound
                 return
@@ -278,7 +294,7 @@ class ThreadPool(futures.ThreadPoolExecutor):
                 self._admit(following)
             if call.has_thread and (places.starved or places.reported):
                 places.wake_starved()
-            if not places.taken:
+            if not places.taken and not places.spare:
                 del self._places[name]
 
     def _start_thread(self) -> _Inbox:

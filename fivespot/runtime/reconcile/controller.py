@@ -358,6 +358,7 @@ class Controller:
             for begin in self._at_start:
                 begin()
             self._threads.size = self._most_threads()
+            self._threads.workers = self.workers
             self._workers = Workers(self.name, self.workers, self.queue, self._run_key, self._pacer)
             _log.info("controller started", controller=self.name, workers=self.workers, keys=len(self.queue))
             await self._workers.run(self._beside)

@@ -22,7 +22,7 @@ from fivespot.runtime import Result
 from fivespot.runtime.blocking_calls import give_up_hung_calls, install_executor, install_executor_unless_chosen
 from fivespot.runtime.manager import ManagerSettings
 from fivespot.runtime.objects import rfc3339
-from fivespot.runtime.thread_pool import THREADS_PER_CALLER, Caller, current_caller
+from fivespot.runtime.thread_pool import THREADS_PER_CALLER, Caller, ThreadBound, current_caller
 from fivespot.testing.cluster import EmbeddedCluster
 from fivespot.testing.virtual_time import VirtualTimeLoop, run_virtual
 from support.busy_machine import HANG_SECONDS
@@ -161,11 +161,11 @@ async def test_schedules_behind_hung_calls_say_so_keep_their_overrides_and_recov
 
 
 @pytest.mark.contract("C21")
-@pytest.mark.parametrize(("hung", "workers", "threads"), [(6, 0, 32), (15, 0, 32), (20, 48, 48)])
+@pytest.mark.parametrize(("hung", "workers", "threads"), [(7, 0, 32), (20, 0, 32), (12, 48, 48)])
 async def test_retries_of_calls_that_were_given_up_leave_threads_for_other_schedules(
     fivespot_cluster, hung, workers, threads
 ):
-    cluster, source = fivespot_cluster, Source(min(hung * THREADS_PER_CALLER, hung + threads // 2))
+    cluster, source = fivespot_cluster, Source(threads)
 
     async def decide(spec, at, context):
         await asyncio.wait_for(source.ask(context.name), 2)
@@ -185,15 +185,39 @@ async def test_retries_of_calls_that_were_given_up_leave_threads_for_other_sched
         await asyncio.sleep(5)
         source.hangs_for |= set(names[:hung])
         try:
-            with capture_logs() as logs:
-                await asyncio.sleep(1500)
-            assert await not_ready() == source.hangs_for
-            assert source.hanging == hung + threads // 2
-            assert [each["threads"] for each in logs if "threads" in each] == [threads // 2]
+            await asyncio.sleep(30)
+            for _ in range(30):
+                await asyncio.sleep(19)
+                assert await not_ready() == source.hangs_for
+            assert source.hanging == threads
         finally:
             await source.recover(names[0], step=1)
         await asyncio.sleep(60)
         assert await not_ready() == set()
+
+
+async def test_keys_with_hung_calls_share_the_whole_bound_and_others_a_few_threads_more() -> None:
+    install_executor()
+    bound, release, began = ThreadBound("ledgers"), threading.Event(), threading.Semaphore(0)
+
+    def hang():
+        began.release()
+        release.wait()
+
+    async def gets_a_thread(name):
+        current_caller.set(Caller(bound, Key("default", name), bound))
+        call = asyncio.get_running_loop().run_in_executor(None, hang)
+        started = not current_caller.get().waited
+        assert not started or began.acquire(timeout=HANG_SECONDS)
+        call.cancel()
+        await asyncio.sleep(0)
+        return started
+
+    try:
+        assert [await gets_a_thread(f"old-{number % 8}") for number in range(33)] == [True] * 32 + [False]
+        assert [await gets_a_thread(f"new-{number}") for number in range(9)] == [True] * 8 + [False]
+    finally:
+        release.set()
 
 
 @pytest.mark.contract("C21")
@@ -216,7 +240,8 @@ async def test_a_time_out_names_workers_only_after_a_wait_for_a_thread(fivespot_
         await asyncio.sleep(600)
         messages = [ready(each.decode()["status"])[2] for each in await cluster.client.list(resource)]
         source.release()
-    assert any("workers" in each for each in messages) is advised
+    advice = "workers to 32" if form == "provider" else "workers below its present 8"
+    assert (any("workers" in each for each in messages), any(advice in each for each in messages)) == (advised, advised)
 
 
 @pytest.mark.parametrize(("form", "threads"), [("timer", 32), ("daemon", 50)])
