@@ -150,7 +150,6 @@ class ThreadOffload:
     """Runs functions in a limited number of threads. Cancelling the await does not stop a running thread.
 
     :param threads: functions that run at once; further ones wait, and leave the queue when their await is cancelled.
-        From anyio 4.17 on, a function counts until it returns, even if its await was cancelled.
     """
 
     def __init__(self, threads: int = 8) -> None:
@@ -161,7 +160,9 @@ class ThreadOffload:
         if self._limiter is None:
             self._limiter = CapacityLimiter(self._threads)
         work = partial(fn, *args, **kwargs)
-        return await to_thread.run_sync(work, abandon_on_cancel=True, limiter=self._limiter)
+        # From 4.17 on, anyio keeps its token until the function returns. A few that hang would then stop all others.
+        async with self._limiter:
+            return await to_thread.run_sync(work, abandon_on_cancel=True, limiter=CapacityLimiter(1))
 
 
 class DedicatedThreads(Executor):
