@@ -4,16 +4,18 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Iterable
-from contextvars import copy_context
+from contextvars import Context
 from typing import Any, Final
 
 import structlog
 
-_CLEAN_UP_SECONDS: Final = 5.0
+from fivespot.runtime.thread_pool import current_caller
+
+_CLEAN_UP_SECONDS: Final = 10.0
 """The time that cancelled work may take to end before it is named."""
 _REMEDY: Final = (
-    "use asyncio.to_thread instead of anyio.to_thread.run_sync, set a time limit in the blocking call itself, and do "
-    "not swallow CancelledError"
+    "unless it is only cleaning up, use asyncio.to_thread instead of anyio.to_thread.run_sync, set a time limit in the "
+    "blocking call itself, and do not swallow CancelledError"
 )
 
 _log = structlog.get_logger(__name__)
@@ -22,15 +24,17 @@ _watched: Final[dict[asyncio.Task[Any] | None, OverrunWatch]] = {}
 
 
 class OverrunWatch:
-    """A context manager around a user's function. Its warning has the log fields of the task, such as the object.
+    """A context manager around a user's function.
 
     :param limit: the time limit around it. Whoever cancels the task otherwise calls :func:`expect_end`.
+    :param fields: for the log, beside the controller and the object of the current caller.
     """
 
-    def __init__(self, limit: asyncio.Timeout | None = None) -> None:
+    def __init__(self, limit: asyncio.Timeout | None = None, **fields: str) -> None:
         self._deadline = None if limit is None else limit.when()
         self._task = asyncio.current_task()
-        self._context = copy_context()
+        self._caller = current_caller.get()
+        self._fields = fields
         self._cancelled = False
         self._timer: asyncio.TimerHandle | None = None
 
@@ -48,7 +52,14 @@ class OverrunWatch:
         if not self._cancelled:
             self._cancelled = True
             self._stop_timer()
-            self._timer = asyncio.get_running_loop().call_later(_CLEAN_UP_SECONDS, _warn, context=self._context)
+            self._timer = asyncio.get_running_loop().call_later(_CLEAN_UP_SECONDS, self._warn, context=Context())
+
+    def _warn(self) -> None:
+        key, bound = self._caller.key, self._caller.bound
+        fields = self._fields | ({} if bound is None else {"controller": bound.controller})
+        if key is not None:
+            fields |= {"namespace": key.namespace, "name": key.name}
+        _log.warning(f"a function goes on after its cancellation, and nothing can end it; {_REMEDY}", **fields)
 
     def _stop_timer(self) -> None:
         if self._timer is not None:
@@ -60,7 +71,3 @@ def expect_end(tasks: Iterable[asyncio.Task[Any]]) -> None:
     for task in tasks:
         if (watch := _watched.get(task)) is not None:
             watch.expect_end()
-
-
-def _warn() -> None:
-    _log.warning(f"a function goes on after its cancellation, and is not called again until it ends; {_REMEDY}")

@@ -48,6 +48,7 @@ async def fivespot_cluster() -> AsyncIterator[EmbeddedCluster]:
 
 def _warn_of_real_time() -> None:
     """Warn even under ``-W error``, where a test that works in real time must not begin to fail."""
-    with warnings.catch_warnings():
-        warnings.simplefilter("always")
+    try:
         warnings.warn(_REAL_TIME, pytest.PytestWarning, stacklevel=1)
+    except pytest.PytestWarning as warning:
+        warnings.showwarning(warning, pytest.PytestWarning, __file__, 0)

@@ -108,7 +108,7 @@ class Background:
             current_caller.set(caller := Caller(call, key))
             try:
                 if (obj := informer.get(key)) is not None:
-                    with OverrunWatch():
+                    with OverrunWatch(controller=self.controller, function="daemon"):
                         await work(obj)
             finally:
                 caller.cut_off = started.stopping
@@ -191,7 +191,7 @@ class Background:
         async def serve(key: Key) -> None:
             mine = started[key]
             current_caller.set(Caller(call, key))
-            structlog.contextvars.bind_contextvars(controller=self.controller, namespace=key.namespace, name=key.name)
+            structlog.contextvars.bind_contextvars(namespace=key.namespace, name=key.name)
             try:
                 await self._keep(what, partial(call, key, mine), lambda: self.stopped() or mine.stopping, may_end=True)
             finally:

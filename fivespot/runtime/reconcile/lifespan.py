@@ -100,10 +100,9 @@ class Lifespan:
             await self._stop_fallback()
 
     async def _once(self, name: str, run: Callable[[], Awaitable[None]], ended: list[Exception]) -> None:
-        structlog.contextvars.bind_contextvars(controller=name)
         async with AsyncExitStack() as stack:
             async with asyncio.timeout(self._timeout) as limit:
-                with OverrunWatch(limit):
+                with OverrunWatch(limit, controller=name, function="lifespan"):
                     self._entered(await stack.enter_async_context(self._open()))
             self._failing = None
             try:

@@ -14,6 +14,7 @@ from fivespot.runtime._redaction import SecretsRead, secrets_read
 from fivespot.runtime.errors import ApiError, ProtocolError, TerminalError
 from fivespot.runtime.objects import Head, Object
 from fivespot.runtime.objects.object import read_view
+from fivespot.runtime.overrun import OverrunWatch
 from fivespot.runtime.telemetry.logs import traceback_text
 
 T = TypeVar("T")
@@ -38,8 +39,9 @@ async def call(function: Callable[..., Any], *arguments: object, seconds: float 
     result = function(*arguments)
     if result is None or not inspect.isawaitable(result):
         return result
-    async with asyncio.timeout(seconds):
-        return await result
+    async with asyncio.timeout(seconds) as limit:
+        with OverrunWatch(limit, function=f"webhook {getattr(function, '__name__', '')}"):
+            return await result
 
 
 def refusal(error: BaseException, path: str) -> dict[str, Any]:

@@ -9,13 +9,15 @@ from functools import partial
 
 import anyio.to_thread
 import pytest
-from structlog.contextvars import merge_contextvars
 from structlog.testing import capture_logs
 
-from fivespot.operator import controller_for, merge_patch
+from fivespot.operator import CONFIG_MAPS, controller_for, merge_patch
 from fivespot.providers.sdk import ApiModel, Provider, Verdict, build_controller
 from fivespot.runtime import Result
 from fivespot.runtime.clock import ThreadOffload
+from fivespot.runtime.objects.models import encode_json
+from fivespot.runtime.webhooks import Webhooks
+from support.busy_machine import HANG_SECONDS
 from support.notes import NOTES, A, Note, ready, status_in, with_note
 
 
@@ -52,7 +54,7 @@ class Service:
 @contextmanager
 def overruns():
     """Yield a function that lists the controller and the object of each warning so far."""
-    with capture_logs(processors=[merge_contextvars]) as logs:
+    with capture_logs() as logs:
         yield lambda: [(each["controller"], each.get("name")) for each in logs if "anyio.to_thread" in each["event"]]
 
 
@@ -145,7 +147,7 @@ async def test_a_daemon_that_ignores_a_change_of_its_object_is_named(fivespot_cl
 
 
 @pytest.mark.parametrize("form", ["declared", "timer"])
-@pytest.mark.parametrize(("stop_at", "seconds"), [(1, 20), (16, 30)])
+@pytest.mark.parametrize(("stop_at", "seconds"), [(1, 20), (21, 40)])
 async def test_a_stop_names_what_holds_it_up_unless_that_was_named_before(fivespot_cluster, form, stop_at, seconds):
     cluster = await with_note(fivespot_cluster)
     with overruns() as named:
@@ -159,7 +161,7 @@ async def test_a_run_that_cleans_up_for_a_moment_is_not_named(fivespot_cluster) 
         try:
             await asyncio.sleep(60)
         finally:
-            await asyncio.sleep(4)
+            await asyncio.sleep(8)
 
     cluster = await with_note(fivespot_cluster)
     with overruns() as named:
@@ -168,7 +170,18 @@ async def test_a_run_that_cleans_up_for_a_moment_is_not_named(fivespot_cluster) 
         assert named() == []
 
 
-async def test_the_managers_own_threads_of_anyio_do_not_hold_up_a_cancellation() -> None:
+@pytest.mark.virtual_time
+async def test_a_webhook_is_named_after_its_time_limit() -> None:
+    webhooks = Webhooks("maps.example.com")
+    webhooks.validate(CONFIG_MAPS, dict)(Service(60).ask)
+    review = encode_json({"request": {"uid": "1", "operation": "CREATE", "object": {}}})
+    with capture_logs() as logs:
+        await webhooks.review("/validate--v1-configmap", review)
+    assert [each["function"] for each in logs if "function" in each] == ["webhook ask"]
+
+
+async def test_a_hung_call_in_the_managers_own_threads_holds_up_neither_a_cancellation_nor_other_calls() -> None:
+    offload = ThreadOffload(threads=1)
     began, release = asyncio.Event(), threading.Event()
     loop = asyncio.get_running_loop()
 
@@ -176,12 +189,13 @@ async def test_the_managers_own_threads_of_anyio_do_not_hold_up_a_cancellation()
         loop.call_soon_threadsafe(began.set)
         release.wait()
 
-    call = asyncio.ensure_future(ThreadOffload().run(block))
+    call = asyncio.ensure_future(offload.run(block))
     await began.wait()
     call.cancel()
     try:
         for _ in range(10):
             await asyncio.sleep(0)
         assert call.cancelled()
+        assert await asyncio.wait_for(offload.run(len, "abc"), HANG_SECONDS) == 3
     finally:
         release.set()
