@@ -8,6 +8,7 @@ import re
 import shutil
 import sys
 import textwrap
+import traceback
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager
 from itertools import pairwise, zip_longest
@@ -172,7 +173,12 @@ def reading(file: object) -> Iterator[None]:
     try:
         with unusable(file):
             yield
-    except MemoryError:
+    except MemoryError as error:
+        # The frames of the traceback hold what was parsed so far, and nothing can be reported until that is freed.
+        cause: BaseException | None = error
+        while cause is not None:
+            traceback.clear_frames(cause.__traceback__)
+            cause = cause.__context__
         raise ConfigError(f"{file}: {OUT_OF_MEMORY}") from None
 
 

@@ -164,3 +164,10 @@ def test_a_text_within_the_limit_that_exhausts_the_memory_is_named(command, wron
     wrong.write_text("a line of a log\n" * 1000)
     os.truncate(wrong, MOST_BYTES)
     assert "wrong/token" in capped(command)
+
+
+@needs_cap
+@pytest.mark.costly
+def test_a_text_whose_many_small_parts_exhaust_the_memory_is_named(wrong):
+    wrong.write_text("Jan  5 00:10:01 host kernel: something happened here\n" * 2_000_000)
+    assert "wrong/token" in capped("migrate wrong/token")
