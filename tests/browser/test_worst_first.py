@@ -136,6 +136,7 @@ def test_desks_with_two_problems_are_counted_alike_all_over_the_page(desks, visi
     for counted in (page.locator(".figure"), row(page, "lab")):
         expect(counted).to_contain_text("4 of 12 lent, 4 not confirmed, 8 not ready")
     assert green_share(page.get_by_label("Now", exact=True)) == pytest.approx(4 / 12, abs=0.02)
+    assert row(page, "lab").locator(".name").evaluate("name => name.scrollWidth <= name.clientWidth")
     page.get_by_role("link", name="Not ready 8").click()
     expect(page.locator("#count")).to_contain_text("8 machines")
     fleet = visit(desks.site.address("view=fleet")).locator("#fleet")
