@@ -196,7 +196,10 @@ def _sentence(lending: LendingSummary, problem: Problem) -> str:
 
 def _obstacle(lending: LendingSummary, problem: Problem) -> str:
     """Return what keeps a late one: its problem names the time that was missed, which all hosts of a schedule share."""
-    if problem.code is not Code.LATE or problem.guard_knew or is_silent_node(lending.health, problem):
+    if problem.code is not Code.LATE or is_silent_node(lending.health, problem):
+        return ""
+    if problem.guard_knew and lending.status.ready:
+        # That it is up is the manager's last word, and probably no longer true.
         return ""
     held = lending.health.problem(Code.HELD)
     message = held.message if held and problem.reason == HELD_PAST_CLOSE else plain(lending.status.message)

@@ -168,7 +168,7 @@ def _host_notes(subject: LendingSummary) -> list[HostNote]:
     for member in subject.troubled:
         troubles, noted = told_troubles(member.health), notes.get(member.name)
         repeats_member = noted is None or any(noted[1].reason == each.reason for each in member.health.problems)
-        if repeats_member or member.urgency.concerns_owner:
+        if repeats_member or member.health.late_back or member.urgency.concerns_owner:
             message = "; ".join(map(problem_line, troubles))
             notes[member.name] = member.urgency, HostNote(member.name, troubles[0].reason, message)
     return [note for _, note in sorted(notes.values(), key=lambda entry: (entry[0], natural([entry[1].name])))]

@@ -174,3 +174,19 @@ def test_without_a_manager_the_views_call_a_server_late_only_if_the_message_does
     why = lab.rig.run("why sms/lab -o json")
     assert why.exit_code == 1
     assert json.loads(why.stdout)["health"]["problems"][0].items() >= {"code": "Late", "severity": "error"}.items()
+
+
+@pytest.mark.contract("B4.13")
+def test_a_desk_that_never_joined_is_without_a_manager_too_and_keeps_its_cause(lab):
+    lab.until(2, "06:00")
+    lab.set_fault(2, "off")
+    lab.lend({}, {})
+    lab.until(2, "06:40")
+    lab.rig.do(lab.manager.kill())
+    lab.until(2, "07:20")
+
+    causes = lab.rig.json("why sms/lab")["causes"]
+    assert [(each["reason"], each["hosts"]) for each in causes] == [("HandbackOverdue", [f"lab-{n}"]) for n in (1, 2)]
+    assert "off or unreachable" in causes[1]["message"]
+    [check] = lab.rig.json("doctor --check machines")["checks"]
+    assert {each["code"] for each in check["findings"] if each["severity"] == "error"} == {"HandbackLate"}
