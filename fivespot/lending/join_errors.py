@@ -12,6 +12,8 @@ from typing import Final, NamedTuple
 from fivespot.guard import REFUSALS
 
 UNREACHABLE: Final = "the server is off or unreachable"
+LOST_ADVICE: Final = "check that the server is on, awake and connected, and that its kubelet runs"
+"""For a server whose node is lost after its join."""
 REFUSED: Final = "the guard has refused the join"
 
 
@@ -37,10 +39,13 @@ _ERRORS: Final = {
         f"allow that in the server's sudoers; {_CHECK_SUDO}",
         _SUDO,
     ),
-    r"failed to upload file": JoinError(
+    r"failed to upload file.*(?:exited with status|permission denied)": JoinError(
         "the files of the join cannot be copied to the server, as happens without sudo",
         f"set useSudo in infrastructureSpec.spec; if it is set, make room in the server's /run; {_CHECK_SUDO}",
         _SUDO,
+    ),
+    r"failed to upload file": JoinError(
+        "the files of the join cannot be copied to the server", "check the connection to it, and the room in its /run"
     ),
     r"exited with status (\d+)": JoinError(
         "a command of the join fails on the server, with status {}", _READ_LOG, _PROVIDER_PODS
@@ -53,7 +58,7 @@ _ERRORS: Final = {
         "the server refuses the SSH key or the user",
         "check the user, the key in the Secret, and authorized_keys on the server",
     ),
-    r"failed to connect to host.*no such host": JoinError(
+    r"failed to connect to host.*(?:no such host|: lookup )": JoinError(
         "the server's name is not found in DNS", "correct its address, or let the cluster's DNS resolve it"
     ),
     r"failed to connect to host.*connection refused": JoinError(

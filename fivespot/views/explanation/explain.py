@@ -15,6 +15,7 @@ from fivespot.controllers.scheduledmachine import Snapshot, describe_step
 from fivespot.lending.cluster_api import Known
 from fivespot.lending.controls import CAUSES, Want
 from fivespot.lending.health import PATIENCE, Announced, Health, State, health_of
+from fivespot.lending.join_errors import read_join_error
 from fivespot.lending.owners import owners_of
 from fivespot.lending.problems import WORKLOAD_CONDITIONS, Code
 from fivespot.lending.servers import server_of
@@ -261,7 +262,11 @@ def _settled_phrase(evaluated: Evaluated, health: Health) -> str:
         state = f"down, but its server is not back: {evaluated.holder_key} has it"
     if (trouble := next(iter(told_troubles(health)), None)) is None:
         return f"is {state}" if health.server_in_use else f"is as wanted: {state}"
-    return f"{problem_phrase(trouble)}: {trouble.message} (it is {state})"
+    # A join that has broken off leaves a doubt, which comes first and does not name the cause.
+    missed = health.problem(Code.START_MISSED) if trouble.code is Code.NOT_CONFIRMED else None
+    error = missed and read_join_error(missed.message)
+    cause = f". Its last join failed: {error.cause}" if error else ""
+    return f"{problem_phrase(trouble)}: {trouble.message}{cause} (it is {state})"
 
 
 def _unsettled_phrase(evaluated: Evaluated, message: str) -> str:

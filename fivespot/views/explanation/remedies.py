@@ -25,7 +25,7 @@ from fivespot.lending.cluster_api import Known
 from fivespot.lending.controls import CAUSES, Want
 from fivespot.lending.former_names import is_former_name
 from fivespot.lending.health import PATIENCE
-from fivespot.lending.join_errors import read_join_error
+from fivespot.lending.join_errors import LOST_ADVICE, JoinError, read_join_error
 from fivespot.lending.servers import server_of
 from fivespot.lending.status import mapping_at
 from fivespot.providers.shipped import SHIPPED
@@ -53,6 +53,7 @@ def remedies(evaluated: Evaluated, user: str = "") -> Iterator[Remedy]:
     yield from _rights(evaluated)
     if evaluated.holder is not None:
         yield Remedy("ExplainMachine", "to see when its server comes back", f"fivespot why {evaluated.holder.key}")
+    yield from _failed_join(evaluated)
     yield from _confirmations(evaluated)
     yield from _decisions(evaluated, user)
     yield from _pauses(evaluated, user)
@@ -286,7 +287,8 @@ def _machine(evaluated: Evaluated) -> Iterator[Remedy]:
         and not plan.steps
         and plan.next_cleanup is None
     ):
-        yield Remedy("DescribeMachine", "to see what Cluster API is doing", show)
+        first = f"{LOST_ADVICE}; " if late_reason(evaluated.reported.raw) == NODE_LOST else ""
+        yield Remedy("DescribeMachine", f"{first}to see what Cluster API is doing", show)
 
 
 def _stalled_provider(evaluated: Evaluated) -> Iterator[Remedy]:
@@ -329,19 +331,32 @@ def _lateness(evaluated: Evaluated) -> Iterator[Remedy]:
         )
 
 
-def _missed_start(evaluated: Evaluated) -> Iterator[Remedy]:
-    head, missed = evaluated.snapshot.head, evaluated.status.condition(ConditionType.START_MISSED)
-    if not missed.is_true or missed.reason == Reason.NOT_LAUNCHABLE or not evaluated.plan.want.down or head.deleting:
-        return
+def _awaits_repair(evaluated: Evaluated) -> bool:
+    """Whether it has missed its last window through a fault of its own, and is to try again in the next."""
+    missed = evaluated.status.condition(ConditionType.START_MISSED)
+    resting = evaluated.plan.want.down and not evaluated.snapshot.head.deleting
+    return resting and missed.is_true and missed.reason != Reason.NOT_LAUNCHABLE
+
+
+def _last_join_error(evaluated: Evaluated) -> JoinError | None:
     bootstrap = evaluated.snapshot.spec.bootstrap
     uses_kubeadm = bootstrap is not None and bootstrap.group_kind.kind == KUBEADM_CONFIG
-    error = read_join_error(missed.message, uses_kubeadm=uses_kubeadm)
-    advice = "it tries again in its next window, so repair the server or its login by then; if the spec is wrong"
-    if error is not None and error.command:
-        yield Remedy("RepairJoin", error.advice, error.command)
-    elif error is not None:
-        advice = f"{error.advice}; it tries again in its next window; if the spec is wrong"
-    yield Remedy("RepairStart", advice, _edit_command(head))
+    return read_join_error(evaluated.status.condition(ConditionType.START_MISSED).message, uses_kubeadm=uses_kubeadm)
+
+
+def _failed_join(evaluated: Evaluated) -> Iterator[Remedy]:
+    """Yield the remedy that the stalled start had at night, if it has a command that still works."""
+    if _awaits_repair(evaluated) and (error := _last_join_error(evaluated)) is not None and error.command:
+        yield Remedy("RepairChild", error.advice, error.command)
+
+
+def _missed_start(evaluated: Evaluated) -> Iterator[Remedy]:
+    if not _awaits_repair(evaluated):
+        return
+    advice = "it tries again in its next window, so repair the server or its login by then"
+    if (error := _last_join_error(evaluated)) is not None and not error.command:
+        advice = f"{error.advice}; it tries again in its next window"
+    yield Remedy("RepairStart", f"{advice}; if the spec is wrong", _edit_command(evaluated.snapshot.head))
 
 
 def _edit_command(head: Head) -> str:

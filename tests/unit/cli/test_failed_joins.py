@@ -13,8 +13,7 @@ NO_ROUTE = f"{DIAL} dial tcp 192.0.2.1:22: connect: no route to host"
 
 def what_why_says(lab, name):
     why = json.loads(lab.run(f"why {name} -o json"))
-    headline = why["headline"] + json.loads(lab.run("why sms/lab -o json"))["causes"][0]["message"]
-    return " ".join([headline, *(f"{each['problem']} {each['command']}" for each in why["remedies"])])
+    return " ".join([why["headline"], *(f"{each['problem']} {each['command']}" for each in why["remedies"])])
 
 
 @pytest.mark.contract("B9.7", "G15")

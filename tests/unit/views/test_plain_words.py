@@ -20,6 +20,8 @@ BACKUP = "pre-terminate.delete.hook.machine.cluster.x-k8s.io/backup"
         (f"{DIAL}: lookup gpu-7.lab.test on 10.96.0.10:53: no such host", "DNS"),
         ("failed to upload file: failed to create directory: Process exited with status 1", "sudo"),
         ("failed to upload file: can't access stat command: sudo error: sudo required: user is not root", "password"),
+        ("failed to upload file: failed to write to remote file: write: broken pipe", "copied"),
+        (f"{DIAL}: lookup gpu-7.lab.test on 10.96.0.10:53: read udp 10.96.0.10:53: i/o timeout", "DNS"),
         ("failed to parse ssh key: ssh: no key found", "Secret"),
         ("failed to run command: Process exited with status 127", "127"),
         ("failed to run command: read tcp 10.0.0.7:22: i/o timeout", "breaks off"),
@@ -29,6 +31,7 @@ def test_a_known_error_gives_way_to_its_cause_except_in_the_details(error, word)
     message = f"it did not join. The cause: {SAYS} {error}"
     assert plain(message).startswith("it did not join. The cause: ")
     assert word in plain(message)
+    assert ("sudo" in plain(message)) is (word in ("sudo", "password"))
     assert "RemoteMachine" not in plain(message)
     assert plain_but_for_errors(message) == message
 
