@@ -20,7 +20,7 @@ from fivespot.runtime.objects import Key
 
 from .concerns import Concern, concerns_of, concerns_of_deleted, members_of_failed_sets
 from .endings import ending_of
-from .ledger import ENDINGS, JOIN_BROKE_OFF, RETURN_PROBLEMS, Booking, Case, Ledger, News
+from .ledger import ENDINGS, JOIN_BROKE_OFF, LOST_FOR_DAYS, RETURN_PROBLEMS, Booking, Case, Ledger, News
 from .servers import Fleet, WatchedServer
 
 _GIVE_UP_AFTER: Final = timedelta(days=3)
@@ -122,6 +122,9 @@ def _continues_case(case: Case, concern: Concern) -> bool:
     if concern.cause == case.cause == JOIN_BROKE_OFF:
         # Each night has another Machine.
         return concern.address == case.address
+    if concern.cause == case.cause == LOST_FOR_DAYS:
+        # After an edit of the address, the node counts as lost until the new server's is ready.
+        return True
     if concern.news is News.NOT_CONFIRMED:
         # Release 0.5.0 has told of the oldest hand-back only.
         return not case.topic and case.news in RETURN_PROBLEMS

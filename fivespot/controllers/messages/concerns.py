@@ -17,15 +17,16 @@ from fivespot.lending.controls import Want
 from fivespot.lending.health import NOT_UP, OUTRANK_SCHEDULE, Health
 from fivespot.lending.host import describe_doubt, left_in_doubt
 from fivespot.lending.host_status import UnconfirmedHandback
+from fivespot.lending.join_errors import LOST_ADVICE
 from fivespot.lending.problems import Code, Problem
 from fivespot.runtime.objects import Key, rfc3339
 
-from .ledger import BRIEF_STAY, JOIN_BROKE_OFF, LOST_FOR_DAYS, NO_DEADLINE, News
+from .ledger import BRIEF_STAY, JOIN_BROKE_OFF, LONG_ABSENCE, LOST_FOR_DAYS, NO_DEADLINE, News
 from .servers import WatchedServer, machine_address
 
 _OBSTACLE_PATIENCE: Final = timedelta(hours=1)
-_LONG_ABSENCE: Final = timedelta(days=3)
-"""Stands for three missed windows where the schedule does not close. It is longer than a weekend."""
+_NEARLY_LONG_ABSENCE: Final = LONG_ABSENCE - timedelta(days=1)
+"""Owners leave one after the other. A server that is lost for this long is told along with the first (see owed.py)."""
 _DISTANT_CLOSE: Final = timedelta(days=7)
 """A close this long after the last verdict, such as that of a yearly freeze, protects none of the days before it."""
 _SMALLEST_SET: Final = 3
@@ -182,11 +183,14 @@ def _lasting_miss(server: WatchedServer, health: Health, now: datetime, *, set_f
     if missed is not None and (set_failed or missed.reason == Reason.MISSED_REPEATEDLY):
         return missed
     late = health.problem(Code.LATE)
-    if late is not None and late.reason in NOT_UP and _has_lasted(late, _LONG_ABSENCE, now):
-        # Cluster API's conditions add nothing to the silence of a guard.
-        silent = health.guard is not None and health.guard.silent
-        return late if silent else late._replace(message=f"{late.message}: {server.status.message}")
-    return None
+    if late is None or late.reason not in NOT_UP:
+        return None
+    lost = late.reason == NODE_LOST
+    if not _has_lasted(late, _NEARLY_LONG_ABSENCE if lost else LONG_ABSENCE, now):
+        return None
+    if lost and health.problem(Code.FAILED) is None:
+        return late._replace(message=f"{late.message}. To do: {LOST_ADVICE}")
+    return late._replace(message=f"{late.message}: {server.status.message}")
 
 
 def _cause_of_miss(server: WatchedServer, missed: Problem) -> str:

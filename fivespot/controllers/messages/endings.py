@@ -44,7 +44,7 @@ def ending_of(case: Case, server: WatchedServer, health: Health, fleet: Fleet, n
             hidden = case.cause == PROVIDER_NOT_READY and _may_hide_failed_member(server, now)
             return News.CAN_START if _can_start(case, server, health) and not hidden else None
         case News.NOT_JOINING:
-            return News.JOINED if _has_joined(case, server) and not server.status.missed_windows else None
+            return News.JOINED if _has_joined(case, server) else None
     return _end_of_handback(case, server, health, fleet)
 
 
@@ -53,7 +53,7 @@ def _has_joined(case: Case, server: WatchedServer) -> bool:
     if case.cause == LOST_FOR_DAYS:
         # The history counts a lost server as lent until its window closes.
         return server.status.ready or server.last_join > began
-    return server.last_ready > began
+    return server.last_ready > began and not server.status.missed_windows
 
 
 def _can_start(case: Case, server: WatchedServer, health: Health) -> bool:

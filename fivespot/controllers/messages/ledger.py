@@ -20,6 +20,8 @@ from fivespot.runtime.objects import Key
 
 MAX_STORED_BYTES: Final = 700_000
 """Of the compressed ledger. A ConfigMap holds 1 MiB."""
+LONG_ABSENCE: Final = timedelta(days=3)
+"""Stands for three missed windows where the schedule does not close. It is longer than a weekend."""
 REPORT_INTERVAL: Final = timedelta(minutes=2)
 """The ConfigMap is written at least this often, so that ``doctor`` can tell that the controller works."""
 

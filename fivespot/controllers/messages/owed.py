@@ -13,7 +13,7 @@ from typing import Final, NamedTuple
 
 from msgspec.structs import replace
 
-from .ledger import ENDINGS, Case, Ledger, News
+from .ledger import ENDINGS, LONG_ABSENCE, LOST_FOR_DAYS, Case, Ledger, News
 
 
 class _Gathering(NamedTuple):
@@ -72,6 +72,8 @@ def owed_to_operators(ledger: Ledger, destination: str, now: datetime) -> Iterat
         case.namespace for case in ledger.cases if case.news is case.told.get(destination) is News.MANAGER_AWAY
     }
     untold = [case for case in untold if case.news is not News.MANAGER_AWAY or case.namespace not in known_away]
+    long_lost = {case.namespace for case in untold if case.due and _is_lost(case) and now - case.due >= LONG_ABSENCE}
+    untold = [case for case in untold if not _is_lost(case) or case.namespace in long_lost]
     if _is_due(ledger, destination, untold, now):
         yield Owed(destination, tuple(untold), _sharing_ending(ledger, untold, destination))
 
@@ -119,6 +121,10 @@ def _sharing_ending(ledger: Ledger, untold: Sequence[Case], recipient: str) -> t
     others = (case for case in ledger.cases if case.told_with in groups and case.id not in said)
     # One that misses no windows, because its schedule never closes, could not be told again.
     return tuple(case for case in others if recipient in case.told and case.missed_windows)
+
+
+def _is_lost(case: Case) -> bool:
+    return case.news is News.NOT_JOINING and case.cause == LOST_FOR_DAYS
 
 
 def _is_untold(case: Case, recipient: str, now: datetime) -> bool:

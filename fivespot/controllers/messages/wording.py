@@ -47,7 +47,7 @@ _LABELS_OF_CAUSES: Final = {
     (News.NOT_CONFIRMED, JOIN_BROKE_OFF): "not confirmed as back after a failed join",
     (News.NOT_JOINING, BRIEF_STAY): "failing to stay up",
     (News.JOINED, BRIEF_STAY): "able to stay up again",
-    (News.NOT_JOINING, LOST_FOR_DAYS): "not ready for three days",
+    (News.NOT_JOINING, LOST_FOR_DAYS): "not ready for days",
     (News.JOINED, LOST_FOR_DAYS): "ready again",
     (News.CANNOT_START, NO_DEADLINE): "lent without a deadline",
     (News.CAN_START, NO_DEADLINE): "no longer lent without a deadline",

@@ -12,7 +12,7 @@ from fivespot.controllers.messages import controller, store
 from fivespot.testing.clusterapi import providers
 from support.health_check import health_check
 from support.messages import lent_with_messages
-from support.nights import SCHEDULES
+from support.nights import SCHEDULES, SSH
 
 pytestmark = [pytest.mark.virtual_time, pytest.mark.contract("G11.2")]
 
@@ -49,6 +49,7 @@ async def test_it_is_told_after_three_days_and_neither_the_close_nor_a_confirmat
         assert post.counts() == {}
         await night.until(minute + 3 * DAY + HOUR)
         assert post.counts() == {"chat": 1}
+        assert "check that" in post.inboxes["chat"][0].body
         await night.until(5 * DAY)
         [handback] = night.status.unconfirmed
         night.rig.annotate({names.ANNOTATION_CONFIRMED: handback.machine_uid})
@@ -57,6 +58,25 @@ async def test_it_is_told_after_three_days_and_neither_the_close_nor_a_confirmat
         assert (night.status.unconfirmed, post.counts()) == ((), {"chat": 1})
         await night.until(6 * DAY + 5 * HOUR)
         assert post.counts() == {"chat": 2}
+
+
+@pytest.mark.costly
+async def test_desks_that_go_off_during_one_day_share_a_message_which_a_new_address_does_not_repeat(tmp_path):
+    async with off_since(30, tmp_path, until="sat 07:00") as (night, post):
+        schedule = night.rig.get()["spec"]["schedule"]
+        for number in (1, 2, 3):
+            night.lend(f"desk-{number}", (0, 1), script={"address": f"198.51.100.{number}", **SSH})
+            night.rig.named(f"desk-{number}").edit(schedule=schedule)
+        for number, minute in ((1, 40), (2, 9 * HOUR), (3, 2 * DAY)):
+            await night.until(minute)
+            night.hosts[f"198.51.100.{number}"].fail("off")
+        await night.until(3 * DAY + HOUR)
+        [message] = post.inboxes["chat"]
+        assert [f"desk-{number} " in message.body for number in (1, 2, 3)] == [True, True, False]
+        night.hosts["198.51.100.9"].fail("off")
+        night.rig.named("desk-1").edit(infrastructureSpec={"spec": {"address": "198.51.100.9", **SSH}})
+        await night.until(4 * DAY)
+        assert [title for title in post.titles("chat") if "days" in title] == [message.title]
 
 
 async def test_it_ends_when_the_server_is_ready_again_in_the_same_window(tmp_path):
