@@ -6,9 +6,9 @@ Installed with fivespot; tests without the fixture are unaffected. Needs pytest-
 from __future__ import annotations
 
 import asyncio
-import warnings
 from collections.abc import AsyncIterator, Callable, Generator, Mapping
 from typing import TYPE_CHECKING
+from weakref import WeakSet
 
 import pytest
 
@@ -16,11 +16,14 @@ if TYPE_CHECKING:
     from .cluster import EmbeddedCluster
 
 _FIXTURE = "fivespot_cluster"
-_REAL_TIME = (
+_IN_REAL_TIME = (_FIXTURE, "real time")
+_NO_VIRTUAL_TIME = (
     f"{_FIXTURE} has no virtual time, because pytest-asyncio did not make its event loop. Remove pytest.mark.anyio and "
     "set asyncio_mode = auto. If you want real time, use `async with EmbeddedCluster()` instead of the fixture."
 )
 _LoopFactories = Mapping[str, Callable[[], asyncio.AbstractEventLoop]]
+
+_clusters_in_real_time: WeakSet[EmbeddedCluster] = WeakSet()
 
 
 @pytest.hookimpl(wrapper=True, optionalhook=True)
@@ -40,15 +43,25 @@ async def fivespot_cluster() -> AsyncIterator[EmbeddedCluster]:
     from .cluster import EmbeddedCluster  # noqa: PLC0415 - pytest loads this plugin in every project
     from .virtual_time import VirtualTimeLoop  # noqa: PLC0415
 
-    if not isinstance(asyncio.get_running_loop(), VirtualTimeLoop):
-        _warn_of_real_time()
     async with EmbeddedCluster() as cluster:
+        if not isinstance(asyncio.get_running_loop(), VirtualTimeLoop):
+            _clusters_in_real_time.add(cluster)
         yield cluster
 
 
-def _warn_of_real_time() -> None:
-    """Warn even under ``-W error``, where a test that works in real time must not begin to fail."""
-    try:
-        warnings.warn(_REAL_TIME, pytest.PytestWarning, stacklevel=1)
-    except pytest.PytestWarning as warning:
-        warnings.showwarning(warning, pytest.PytestWarning, __file__, 0)
+@pytest.hookimpl(wrapper=True)
+def pytest_runtest_setup(item: pytest.Item) -> Generator[None, None, None]:
+    """Mark the report of a test without virtual time. Reports also reach the summary from other processes."""
+    yield
+    if _clusters_in_real_time and getattr(item, "funcargs", {}).get(_FIXTURE) in _clusters_in_real_time:
+        item.user_properties.append(_IN_REAL_TIME)
+
+
+def pytest_terminal_summary(terminalreporter: pytest.TerminalReporter) -> None:
+    """Name the tests without virtual time. A warning would fail those that work in real time and allow no warnings."""
+    reports = (report for each in terminalreporter.stats.values() for report in each)
+    if tests := sorted(
+        {report.nodeid for report in reports if _IN_REAL_TIME in getattr(report, "user_properties", ())}
+    ):
+        others = f" and {len(tests) - 1} more" if len(tests) > 1 else ""
+        terminalreporter.write_line(f"{tests[0]}{others}: {_NO_VIRTUAL_TIME}", yellow=True)

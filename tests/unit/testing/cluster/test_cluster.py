@@ -167,11 +167,11 @@ async def test_a_watch_ends_when_nothing_has_come_for_its_idle_time(fivespot_clu
 
 
 @pytest.mark.parametrize(("mode", "marker", "warned"), [("strict", "anyio", True), ("auto", "asyncio", False)])
-def test_the_fixture_warns_of_real_time_without_failing_the_test(tmp_path, mode, marker, warned) -> None:
+def test_the_summary_tells_of_real_time_without_failing_the_test(tmp_path, mode, marker, warned) -> None:
     settings = f"asyncio_mode = {mode}\nasyncio_default_fixture_loop_scope = function\nfilterwarnings = error"
     (tmp_path / "pytest.ini").write_text(f"[pytest]\n{settings}\n")
     test = f"import pytest\n\n@pytest.mark.{marker}\nasync def test_it(fivespot_cluster):\n    pass\n"
     (tmp_path / "test_it.py").write_text(test)
-    command = [sys.executable, "-m", "pytest", "-k", "not trio"]
+    command = [sys.executable, "-m", "pytest", "--max-warnings=0", "-k", "not trio"]
     done = subprocess.run(command, cwd=tmp_path, capture_output=True, text=True, timeout=HANG_SECONDS, check=True)
     assert ("pytest.mark.anyio" in done.stdout) is warned
