@@ -14,8 +14,7 @@ import time
 from collections.abc import Callable
 from concurrent.futures import Executor, Future
 from datetime import UTC, datetime, timedelta
-from functools import partial
-from typing import ParamSpec, Protocol, TypeVar
+from typing import Final, ParamSpec, Protocol, TypeVar
 
 from anyio import CapacityLimiter, to_thread
 
@@ -37,6 +36,8 @@ __all__ = [
 
 P = ParamSpec("P")
 T = TypeVar("T")
+
+_ABANDONED_SECONDS: Final = 60.0
 
 
 class Clock(Protocol):
@@ -149,6 +150,8 @@ class Offload(Protocol):
 class ThreadOffload:
     """Runs functions in a limited number of threads. Cancelling the await does not stop a running thread.
 
+    A process that ends gives such a function up to a minute from that cancellation.
+
     :param threads: functions that run at once; further ones wait, and leave the queue when their await is cancelled.
     """
 
@@ -159,10 +162,24 @@ class ThreadOffload:
     async def run(self, fn: Callable[P, T], /, *args: P.args, **kwargs: P.kwargs) -> T:
         if self._limiter is None:
             self._limiter = CapacityLimiter(self._threads)
-        work = partial(fn, *args, **kwargs)
+        idle = threading.Event()
+        idle.set()
+
+        def work() -> T:
+            idle.clear()
+            try:
+                return fn(*args, **kwargs)
+            finally:
+                idle.set()
+
         # From 4.17 on, anyio keeps its token until the function returns. A few that hang would then stop all others.
         async with self._limiter:
-            return await to_thread.run_sync(work, abandon_on_cancel=True, limiter=CapacityLimiter(1))
+            try:
+                return await to_thread.run_sync(work, abandon_on_cancel=True, limiter=CapacityLimiter(1))
+            finally:
+                if not idle.is_set():
+                    # The process does not wait for the threads of that release, but it waits for this one.
+                    threading.Thread(target=idle.wait, args=(_ABANDONED_SECONDS,), daemon=False).start()
 
 
 class DedicatedThreads(Executor):

@@ -4,6 +4,8 @@ from __future__ import annotations
 
 import asyncio
 import json
+import subprocess
+import sys
 import threading
 from pathlib import Path
 
@@ -11,6 +13,7 @@ import pytest
 
 from fivespot.runtime.clock import DedicatedOffload
 from fivespot.runtime.manager.entrypoint import open_manager
+from support.busy_machine import HANG_SECONDS
 from support.faulty_servers import Exchange, serving
 
 
@@ -40,6 +43,32 @@ async def test_cancelling_does_not_wait_for_a_dedicated_thread() -> None:
     (thread,) = set(threading.enumerate()) - before
     release.set()
     thread.join()
+
+
+CANCELS_AND_ENDS = """
+import asyncio, threading, time
+from fivespot.runtime.clock import ThreadOffload
+
+def work():
+    began.set()
+    while threading.main_thread().is_alive():
+        time.sleep(0.01)
+    time.sleep(0.1)
+    print("finished", flush=True)
+
+async def main():
+    call = asyncio.ensure_future(ThreadOffload().run(work))
+    await asyncio.to_thread(began.wait)
+    call.cancel()
+
+began = threading.Event()
+asyncio.run(main())
+"""
+
+
+def test_a_process_that_ends_lets_a_cancelled_offload_finish() -> None:
+    output = subprocess.check_output([sys.executable, "-c", CANCELS_AND_ENDS], text=True, timeout=HANG_SECONDS)
+    assert output == "finished\n"
 
 
 async def test_credentials_are_renewed_while_a_programs_work_occupies_all_threads(tmp_path: Path) -> None:
