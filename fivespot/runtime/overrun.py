@@ -39,12 +39,14 @@ class OverrunWatch:
         self._timer: asyncio.TimerHandle | None = None
 
     def __enter__(self) -> None:
-        _watched[self._task] = self
+        # In a cluster in memory, a webhook runs in the task of the run whose request it judges.
+        _watched.setdefault(self._task, self)
         if self._deadline is not None:
             self._timer = asyncio.get_running_loop().call_at(self._deadline, self.expect_end)
 
     def __exit__(self, kind: type[BaseException] | None, *_: object) -> None:
-        _watched.pop(self._task, None)
+        if _watched.get(self._task) is self:
+            del _watched[self._task]
         self._stop_timer()
 
     def expect_end(self) -> None:

@@ -15,6 +15,7 @@ from fivespot.runtime.errors import ProtocolError
 from fivespot.runtime.objects import GroupKind, Resource
 from fivespot.runtime.objects.models import encode_json, written
 from fivespot.runtime.objects.readings import Purpose, remember
+from fivespot.runtime.overrun import OverrunWatch
 
 from .calls import call, read, refusal
 from .samples import common, completed, copies, with_other_defaults, without_added
@@ -69,11 +70,12 @@ class Conversions:
         asked = _decoder.decode(body).request
         converted: list[dict[str, Any]] = []
         try:
-            async with asyncio.timeout(seconds):
-                for obj in asked.objects:
-                    converted.append(await self._convert(obj, asked.desired))
-                    if len(converted) % _BATCH == 0:
-                        await asyncio.sleep(0)
+            async with asyncio.timeout(seconds) as limit:
+                with OverrunWatch(limit, function=f"webhook {self.path}"):
+                    for obj in asked.objects:
+                        converted.append(await self._convert(obj, asked.desired))
+                        if len(converted) % _BATCH == 0:
+                            await asyncio.sleep(0)
             response: dict[str, Any] = {"convertedObjects": converted, "result": {"status": "Success"}}
         except Exception as error:
             status = refusal(error, self.path)
