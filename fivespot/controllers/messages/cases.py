@@ -14,7 +14,7 @@ from typing import Final
 from msgspec.structs import replace
 
 from fivespot.contract import PROVIDER_NOT_READY
-from fivespot.lending.join_errors import read_join_error, with_plain_cause
+from fivespot.lending.join_errors import UNREACHABLE, read_join_error, with_plain_cause
 from fivespot.lending.server_view import Name
 from fivespot.runtime.objects import Key
 
@@ -161,7 +161,10 @@ def _with_concern(case: Case | None, server: WatchedServer, concern: Concern, no
 
 
 def _is_new_obstacle(case: Case, concern: Concern) -> bool:
-    """Whether a concern follows the failure of a schedule, whose ending can be open for days after the repair."""
+    """Whether a concern is another fault than that of a case whose ending can be open for days after the repair."""
+    if case.cause == LOST_FOR_DAYS:
+        # The server is on again, and now fails to join.
+        return not concern.cause and UNREACHABLE not in with_plain_cause(concern.detail)
     return case.news is None and case.cause == PROVIDER_NOT_READY and concern.cause != case.cause
 
 

@@ -79,6 +79,21 @@ async def test_desks_that_go_off_during_one_day_share_a_message_which_a_new_addr
         assert [title for title in post.titles("chat") if "days" in title] == [message.title]
 
 
+@pytest.mark.parametrize("switched_on", [True, pytest.param(False, marks=pytest.mark.costly)])
+async def test_windows_that_it_misses_afterwards_are_told_only_if_they_have_another_cause(tmp_path, switched_on):
+    async with off_since(30, tmp_path, until="thu 07:00") as (night, post):
+        await night.until(3 * DAY + 8 * HOUR)
+        assert post.counts() == {"chat": 1}
+        if switched_on:
+            night.host.recover()
+            night.host.join = lambda *_: "failed to upload file: build command: sudo error: sudo required"
+        windows = [{"from": f"thu {hour}:00", "until": f"thu {hour + 1}:00"} for hour in range(10, 20, 2)]
+        night.rig.of(SCHEDULES).edit(windows=windows)
+        await night.until(3 * DAY + 20 * HOUR)
+        assert night.status.missed_windows >= 5
+        assert ["sudoers" in each.body for each in post.inboxes["chat"]] == ([False, True] if switched_on else [False])
+
+
 async def test_it_ends_when_the_server_is_ready_again_in_the_same_window(tmp_path):
     async with off_since(30, tmp_path, until="sat 07:00", replaced=True) as (night, post):
         await night.until(4 * DAY)
