@@ -34,9 +34,9 @@ THREADS_PER_CALLER: Final = min(32, (os.cpu_count() or 1) + 4)
 THREADS_PER_CONTROLLER: Final = 32
 """The bound of a controller, unless it was given more workers. asyncio's own pool is never larger."""
 SPARE_THREADS: Final = 8
-"""Beyond a bound that retries of hung calls have helped to fill, for the keys that have no hung call.
+"""Beyond a bound that hung calls and their retries have filled, for the keys that have no hung call.
 
-A reserve within the bound would starve programs that go on to a fallback while an abandoned call still runs."""
+A reserve within the bound would stop programs that work beside hung calls, as with a fallback or after a failover."""
 EXIT_SECONDS: Final = 15.0
 """The least time for which a loop that closes waits for calls that were not hung before the stop."""
 _IDLE_SECONDS: Final = 300.0
@@ -149,7 +149,9 @@ class _Places:
 
     @property
     def has_spare(self) -> bool:
-        return len(self.spare) < min(self.spare_size, sum(call.is_retry for call in self.taken))
+        # While any place serves a healthy key, the others get their turn within the bound.
+        stuck = all(call.is_retry or call in abandoned_calls for call in self.taken)
+        return stuck and len(self.spare) < min(self.spare_size, sum(call.is_retry for call in self.taken))
 
     def enter(self, call: _Call) -> bool:
         """Give a call a place, or let it wait; return whether it has one."""
@@ -168,6 +170,10 @@ class _Places:
         self.waiting.pop(call, None)
         self.taken.discard(call)
         self.spare.discard(call)
+        return self.advance()
+
+    def advance(self) -> _Call | None:
+        """Give a place to the first waiting call that can have one, and return that call."""
         if not self.waiting or (self.full and not self.has_spare):
             return None
         following = next((each for each in self.waiting if not (self.full and each.is_retry)), None)
@@ -240,6 +246,8 @@ class ThreadPool(futures.ThreadPoolExecutor):
             if not call.has_thread:
                 call.caller.starved |= hung > 0
                 self._release(call)
+            elif places is not None and (following := places.advance()) is not None:
+                self._admit(following)
             if bound is None or places is None or places.reported or not (call.caller.starved or hung == bound.size):
                 return
             places.reported = True

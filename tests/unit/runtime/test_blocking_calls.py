@@ -22,7 +22,7 @@ from fivespot.runtime import Result
 from fivespot.runtime.blocking_calls import give_up_hung_calls, install_executor, install_executor_unless_chosen
 from fivespot.runtime.manager import ManagerSettings
 from fivespot.runtime.objects import rfc3339
-from fivespot.runtime.thread_pool import THREADS_PER_CALLER, Caller, ThreadBound, current_caller
+from fivespot.runtime.thread_pool import THREADS_PER_CALLER, Caller, ThreadBound, ThreadPool, current_caller
 from fivespot.testing.cluster import EmbeddedCluster
 from fivespot.testing.virtual_time import VirtualTimeLoop, run_virtual
 from support.busy_machine import HANG_SECONDS
@@ -218,6 +218,34 @@ async def test_keys_with_hung_calls_share_the_whole_bound_and_others_a_few_threa
         assert [await gets_a_thread(f"new-{number}") for number in range(9)] == [True] * 8 + [False]
     finally:
         release.set()
+
+
+@pytest.mark.contract("C21")
+async def test_the_bound_is_exceeded_only_once_no_thread_serves_a_healthy_key() -> None:
+    pool, bound, release, began = ThreadPool(), ThreadBound("ledgers", 4), threading.Event(), threading.Semaphore(0)
+
+    def hang():
+        began.release()
+        release.wait()
+
+    def start(name):
+        current_caller.set(Caller(bound, Key("default", name), bound))
+        call = pool.submit(hang)
+        assert began.acquire(timeout=HANG_SECONDS)
+        return call
+
+    try:
+        for _ in range(3):
+            start("stuck").cancel()
+        slow = start("slow")
+        current_caller.set(Caller(bound, A, bound))
+        quick = pool.submit(len, "row")
+        assert not quick.has_thread
+        slow.cancel()
+        assert quick.result(HANG_SECONDS) == 3
+    finally:
+        release.set()
+        pool.shutdown()
 
 
 @pytest.mark.contract("C21")
