@@ -165,12 +165,10 @@ class _Places:
             self.waiting[call] = None
         return call not in self.waiting
 
-    def leave(self, call: _Call) -> _Call | None:
-        """Remove a call, and return the one that takes its place."""
+    def leave(self, call: _Call) -> None:
         self.waiting.pop(call, None)
         self.taken.discard(call)
         self.spare.discard(call)
-        return self.advance()
 
     def advance(self) -> _Call | None:
         """Give a place to the first waiting call that can have one, and return that call."""
@@ -246,8 +244,8 @@ class ThreadPool(futures.ThreadPoolExecutor):
             if not call.has_thread:
                 call.caller.starved |= hung > 0
                 self._release(call)
-            elif places is not None and (following := places.advance()) is not None:
-                self._admit(following)
+            elif places is not None:
+                self._admit_waiting(places)
             if bound is None or places is None or places.reported or not (call.caller.starved or hung == bound.size):
                 return
             places.reported = True
@@ -293,13 +291,17 @@ class ThreadPool(futures.ThreadPoolExecutor):
         call.has_thread = True
         inbox.put(call)
 
+    def _admit_waiting(self, places: _Places) -> None:
+        while (following := places.advance()) is not None:
+            self._admit(following)
+
     def _release(self, call: _Call) -> None:
         """Pass the places of a call on. The controller's goes first, so that one key cannot keep it."""
         for name in reversed(call.limits):
             if (places := self._places.get(name)) is None:
                 continue
-            if (following := places.leave(call)) is not None:
-                self._admit(following)
+            places.leave(call)
+            self._admit_waiting(places)
             if call.has_thread and (places.starved or places.reported):
                 places.wake_starved()
             if not places.taken and not places.spare:

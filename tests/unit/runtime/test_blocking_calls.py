@@ -239,10 +239,10 @@ async def test_the_bound_is_exceeded_only_once_no_thread_serves_a_healthy_key() 
             start("stuck").cancel()
         slow = start("slow")
         current_caller.set(Caller(bound, A, bound))
-        quick = pool.submit(len, "row")
-        assert not quick.has_thread
+        waiting = [pool.submit(hang) for _ in range(3)]
+        assert [call.has_thread for call in waiting] == [False] * 3
         slow.cancel()
-        assert quick.result(HANG_SECONDS) == 3
+        assert [call.has_thread for call in waiting] == [True, True, False], "one for each retry"
     finally:
         release.set()
         pool.shutdown()
