@@ -8,7 +8,6 @@ import re
 import shutil
 import sys
 import textwrap
-import traceback
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager
 from itertools import pairwise, zip_longest
@@ -18,7 +17,7 @@ from typing import Final, TextIO
 import click
 
 from fivespot.runtime import ConfigError
-from fivespot.runtime._files import OUT_OF_MEMORY
+from fivespot.runtime._files import OUT_OF_MEMORY, memory_for_report
 
 WIDEST: Final = 100
 """Columns beyond which prose is hard to read."""
@@ -171,14 +170,9 @@ def unusable(what: object) -> Iterator[None]:
 def reading(file: object) -> Iterator[None]:
     """As :func:`unusable`, around the reading and parsing of a file, which may also exhaust the memory."""
     try:
-        with unusable(file):
+        with unusable(file), memory_for_report():
             yield
-    except MemoryError as error:
-        # The frames of the traceback hold what was parsed so far, and nothing can be reported until that is freed.
-        cause: BaseException | None = error
-        while cause is not None:
-            traceback.clear_frames(cause.__traceback__)
-            cause = cause.__context__
+    except MemoryError:
         raise ConfigError(f"{file}: {OUT_OF_MEMORY}") from None
 
 

@@ -5,6 +5,7 @@ from __future__ import annotations
 import codecs
 import errno
 import io
+import mmap
 import re
 from contextlib import nullcontext
 from pathlib import Path
@@ -18,6 +19,7 @@ OUT_OF_MEMORY: Final = f"is too large for the available memory; {_CHECK_NAME}, o
 
 _BLOCK: Final = 64 << 10
 _SMALL: Final = 1 << 20
+_REPORT_BYTES: Final = 32 << 20
 _SAMPLE: Final = 4096
 _CONTROL: Final = re.compile(rb"[\x00-\x08\x0e-\x1a\x1c-\x1f\x7f]")
 
@@ -42,6 +44,14 @@ def read_limited(source: Path | io.BufferedIOBase, *, most_bytes: int = MOST_BYT
     if text:
         refuse_binary(raw, name)
     return raw
+
+
+def memory_for_report() -> mmap.mmap:
+    """Return a context manager that sets address space aside while a file is parsed. Its pages are never touched.
+
+    The traceback of a :class:`MemoryError` holds what was parsed so far, so even its handler would find no memory.
+    """
+    return mmap.mmap(-1, _REPORT_BYTES)
 
 
 def refuse_binary(raw: bytes, name: str | None = None) -> None:

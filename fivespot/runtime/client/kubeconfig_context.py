@@ -11,7 +11,7 @@ from typing import Any, Final
 
 import yaml
 
-from fivespot.runtime._files import OUT_OF_MEMORY, read_limited
+from fivespot.runtime._files import OUT_OF_MEMORY, memory_for_report, read_limited
 from fivespot.runtime.errors import ConfigError
 from fivespot.runtime.objects.depth import is_deeper_than
 from fivespot.runtime.objects.yaml_syntax import YamlLoader
@@ -78,7 +78,8 @@ def read_kubeconfig(path: Path) -> dict[str, Any]:
     :raises ConfigError: it cannot be read, or is no mapping in YAML or JSON.
     """
     try:
-        content = _parse(read_limited(path))
+        with memory_for_report():
+            content = _parse(read_limited(path))
         json.dumps(content, default=str, skipkeys=True)  # fails for a value that contains an alias of itself
     except OSError as error:
         raise ConfigError(f"kubeconfig {path}: {error.strerror}") from error
