@@ -34,7 +34,7 @@ THREADS_PER_CALLER: Final = min(32, (os.cpu_count() or 1) + 4)
 THREADS_PER_CONTROLLER: Final = 32
 """The bound of a controller, unless it was given more workers. asyncio's own pool is never larger."""
 SPARE_THREADS: Final = 8
-"""Beyond a bound that hung calls and their retries have filled, for the keys that have no hung call.
+"""Beyond a bound that the hung calls and retries of a few keys have filled, for the keys that have no hung call.
 
 A reserve within the bound would stop programs that work beside hung calls, as with a fallback or after a failover."""
 EXIT_SECONDS: Final = 15.0
@@ -151,7 +151,9 @@ class _Places:
     def has_spare(self) -> bool:
         # While any place serves a healthy key, the others get their turn within the bound.
         stuck = all(call.is_retry or call in abandoned_calls for call in self.taken)
-        return stuck and len(self.spare) < min(self.spare_size, sum(call.is_retry for call in self.taken))
+        # If many keys hang, the service has stalled, and further calls would only hang too.
+        few_keys = stuck and len({call.caller.key for call in self.taken}) <= self.size // 2
+        return few_keys and len(self.spare) < min(self.spare_size, sum(call.is_retry for call in self.taken))
 
     def enter(self, call: _Call) -> bool:
         """Give a call a place, or let it wait; return whether it has one."""

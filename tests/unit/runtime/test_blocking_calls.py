@@ -161,7 +161,7 @@ async def test_schedules_behind_hung_calls_say_so_keep_their_overrides_and_recov
 
 
 @pytest.mark.contract("C21")
-@pytest.mark.parametrize(("hung", "workers", "threads"), [(7, 0, 32), (20, 0, 32), (12, 48, 48)])
+@pytest.mark.parametrize(("hung", "workers", "threads"), [(7, 0, 32), (15, 0, 32), (12, 48, 48)])
 async def test_retries_of_calls_that_were_given_up_leave_threads_for_other_schedules(
     fivespot_cluster, hung, workers, threads
 ):
@@ -196,7 +196,8 @@ async def test_retries_of_calls_that_were_given_up_leave_threads_for_other_sched
         assert await not_ready() == set()
 
 
-async def test_keys_with_hung_calls_share_the_whole_bound_and_others_a_few_threads_more() -> None:
+@pytest.mark.parametrize(("keys", "spare"), [(8, 8), (16, 8), (17, 0), (27, 0)])
+async def test_keys_with_hung_calls_share_the_whole_bound_and_others_get_more_if_those_are_few(keys, spare) -> None:
     install_executor()
     bound, release, began = ThreadBound("ledgers"), threading.Event(), threading.Semaphore(0)
 
@@ -214,8 +215,8 @@ async def test_keys_with_hung_calls_share_the_whole_bound_and_others_a_few_threa
         return started
 
     try:
-        assert [await gets_a_thread(f"old-{number % 8}") for number in range(33)] == [True] * 32 + [False]
-        assert [await gets_a_thread(f"new-{number}") for number in range(9)] == [True] * 8 + [False]
+        assert [await gets_a_thread(f"old-{number % keys}") for number in range(33)] == [True] * 32 + [False]
+        assert [await gets_a_thread(f"new-{number}") for number in range(9)] == [True] * spare + [False] * (9 - spare)
     finally:
         release.set()
 
