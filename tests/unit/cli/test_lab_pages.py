@@ -39,7 +39,7 @@ def test_a_second_name_waits_for_its_server(lab):
     lab.until(1, "20:00")
     lab.rig.named("spare").add(lab.rig.named("lab-1").get()["spec"])
     lab.until(1, "20:05")
-    lab.replay("guides/servers.md", "Taking turns")
+    lab.replay("reference/servers.md", "Taking turns")
 
 
 def test_a_node_says_how_long_it_has_left(lab):
@@ -105,7 +105,7 @@ def test_the_report_has_a_lost_night_and_a_late_morning(lab, tmp_path, monkeypat
     lab.until(10, "06:00")
     lab.run("hold lab-3 --until 07:12")
     lab.until(13, "12:00")
-    lab.replay("guides/report.md", "Read the month")
+    lab.replay("reference/report.md", "Read the month")
     lab.run("report --png month.png")
     picture = (tmp_path / "month.png").read_bytes()
     if is_updating():

@@ -23,11 +23,11 @@ def consoles(page: str) -> list[tuple[str, str]]:
 
 
 def test_the_page_on_timelines_shows_what_the_command_prints(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    text = (ROOT / "docs" / "guides" / "timeline.md").read_text(encoding="utf-8")
+    text = (ROOT / "docs" / "reference" / "timeline.md").read_text(encoding="utf-8")
     [schedule] = re.findall(r"^```yaml\n(.*?)^```$", text, re.MULTILINE | re.DOTALL)
     (tmp_path / "nights.yaml").write_text(schedule)
     monkeypatch.chdir(tmp_path)
-    shown = consoles("guides/timeline.md")
+    shown = consoles("reference/timeline.md")
     assert len(shown) == 2
     for command, printed in shown:
         result = CliRunner().invoke(cli, shlex.split(command), catch_exceptions=False)
@@ -35,10 +35,10 @@ def test_the_page_on_timelines_shows_what_the_command_prints(tmp_path: Path, mon
 
     (tmp_path / "nights.yaml").write_text(f"{schedule}  leadTime: 15m\n")
     with_lead_time = CliRunner().invoke(cli, shlex.split(shown[0][0])).output.splitlines(keepends=True)
-    compare_text("guides/timeline.md", "With `leadTime: 15m`", "".join(with_lead_time[3:5]))
+    compare_text("reference/timeline.md", "With `leadTime: 15m`", "".join(with_lead_time[3:5]))
 
 
 def test_the_page_on_reasons_shows_what_the_command_prints() -> None:
-    [(command, printed)] = consoles("guides/why.md")
+    [(command, printed)] = consoles("reference/why.md")
     assert command == "why team-a/web-1"
     assert printed == GRACE

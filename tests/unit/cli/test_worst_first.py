@@ -59,7 +59,7 @@ def test_of_forty_desks_the_one_that_may_run_jobs_comes_before_thirty_that_are_o
 
     if off_from == "06:00":
         lab.until(2, "06:32")
-        compare_text("guides/why.md", "## The worst comes first", lab.run("why sms/lab"))
+        compare_text("reference/why.md", "## The worst comes first", lab.run("why sms/lab"))
 
     for time in ("06:35", "07:10"):
         lab.until(2, time)
