@@ -343,4 +343,4 @@ def test_every_block_of_commands_is_run_by_a_test_or_says_why_not() -> None:
         for block in found
         if not block.reason and not any(block.page.name in (ROOT / test).read_text() for test in block.tests)
     ]
-    assert not unaccounted, "see Documentation in CONTRIBUTING.md"
+    assert not unaccounted, "see docs/develop/writing-the-manual.md"

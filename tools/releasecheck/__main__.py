@@ -19,7 +19,7 @@ from .tables import with_tables
 
 _DESCRIPTION = """\
 Run every proof and benchmark, and write the tables and pictures of docs/reference/reliability.md and performance.md.
-It takes several hours on two idle cores, and needs root and the programs that CONTRIBUTING.md lists under Releasing.
+It takes several hours on two idle cores, and needs root and the programs that docs/develop/releasing.md lists.
 
   ./dev check-release               run the steps that have not passed on this code; also after an interruption
   ./dev check-release life hosts    run these steps again, as after a repair that touches only them
