@@ -1,4 +1,4 @@
-# Shows which lent servers reach the Pods of other nodes. Step 7 of docs/guides/existing-cluster.md has the commands.
+# Shows which lent servers reach the Pods of other nodes. Step 6 of docs/guides/lend-a-server.md has the commands.
 # This Pod runs on a permanent node. On a lent one, that server would reach it without the network.
 apiVersion: v1
 kind: Pod

@@ -44,7 +44,7 @@ spec:
     spec:
       clusterName: prod
       schedule: {apiVersion: spotschedules.5spot.finos.org/v1alpha1, kind: CompositeSchedule, name: after-hours}
-      handback: {deadline: 0s, onScheduleFailure: HandBack, enforceOnHost: true}
+      handback: {deadline: 0s, onScheduleFailure: HandBack, enforceOnHost: true, announce: true}
       gracefulShutdownTimeout: 0s
       owners: {users: [equities@example.com]}
       nodeTaints: [{key: example.com/lent, effect: NoSchedule}]
@@ -63,7 +63,7 @@ spec:
         apiVersion: infrastructure.cluster.x-k8s.io/v1beta2
         kind: RemoteMachine
         spec:
-          user: admin
+          user: lending
           useSudo: true
           sshKeyRef: {name: racks-ssh}
           cleanUpCommands:  # resets only a server that the guard (enforceOnHost) has let join

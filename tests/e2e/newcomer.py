@@ -7,18 +7,21 @@ from contextlib import contextmanager
 from datetime import UTC, datetime, timedelta
 from zoneinfo import ZoneInfo
 
+import yaml
+
 from e2e.real_hosts import logs_kept, until
 from harness import FLEET_ACCOUNT, MANIFESTS, SYSTEM_NAMESPACE, ManagerProcess
-from support.doc_pages import Walkthrough, manifests_of, read_page
+from support.doc_pages import Walkthrough, read_page
+from support.guide import CONNECT, LAB, LEND, changed
 from support.transcript import DOCS, shell, shell_environment
 from testhosts import HostCluster
+from testhosts.cluster import SMALL_USER
 from testhosts.programs import IMAGE
+from testhosts.volume import ON_HOSTS
 
-GUIDE = DOCS / "guides/existing-cluster.md"
 RECIPE = DOCS / "guides/other-distributions.md"
 NETWORK_CHECK = "examples/network-check.yaml"
 NAMESPACE = "lending"
-CLUSTER_API_USER = "cluster-api"
 INDENT = "\n" + 14 * " "
 KUBELET_FLAGS = f"{INDENT}kubeletExtraArgs:"
 SCHEDULE = ("spotschedules.5spot.finos.org/v1alpha1", "TimeBasedSpotSchedule", "nights", NAMESPACE)
@@ -42,10 +45,11 @@ class Newcomer:
         self.cluster, self.api, self.home, self.host = cluster, cluster.plane.api, home, cluster.hosts[0]
         self.environment = shell_environment(home, cluster.plane.binaries.kubectl, cluster.admin_conf)
         shutil.copy(cluster.ssh_key, home / "lab-key")
-        shutil.copytree(MANIFESTS / "users", home / "manifests/users")
+        (home / "manifests").symlink_to(MANIFESTS)
         (home / NETWORK_CHECK).parent.mkdir()
         (home / NETWORK_CHECK).write_text((MANIFESTS.parent / NETWORK_CHECK).read_text().replace("busybox:1.37", IMAGE))
-        cluster.plane.user_kubeconfig(home / "cluster-api.conf", CLUSTER_API_USER)
+        self.make_certificate()
+        self.lab = home / "lab.yaml"
         self.name = self.host.name
         self._zone = zone_with_office_hours()
 
@@ -53,6 +57,9 @@ class Newcomer:
     def own_values(self):
         return {
             "lab-1": self.name,
+            "lab-2": "host-2",
+            "nfs: {server: 192.0.2.20, path: /srv/train}": f"hostPath: {{path: {ON_HOSTS}}}",
+            "-lt 100000": "-lt $(cat /data/last-step)",
             "address: 192.0.2.41": f"address: 127.0.0.1, port: {self.host.ssh_port}",
             "busybox:1.37": IMAGE,
             "Europe/Berlin": self._zone,
@@ -65,28 +72,43 @@ class Newcomer:
             text = text and text.replace(written, own)
         return text
 
-    def follow(self, section, page=GUIDE):
-        """Save the files of a section and run its commands; return how many those were."""
+    def follow(self, section, page, environment=None):
+        """Save the files of a section and run its commands, by default as the administrator."""
         files, steps = read_page(page, section)
         assert steps
         files = {name: self.adapted(text) for name, text in files.items()}
         for step in steps:
-            if step.script.endswith("doctor"):
-                # A person takes longer to type it than the controllers take to report.
-                self.run("kubectl wait sms/lab --for=condition=Ready --timeout=2m")
             own = step._replace(script=self.adapted(step.script), expected=self.adapted(step.expected))
-            Walkthrough(files, [own]).run(self.home, self.environment, 320)
-        return sum(len(step.script.splitlines()) for step in steps)
+            Walkthrough(files, [own]).run(self.home, environment or self.environment, 750)
+
+    def make_certificate(self):
+        self.cluster.plane.user_kubeconfig(self.home / "cluster-api.conf", SMALL_USER)
+
+    def create_namespace(self):
+        self.follow("3.", CONNECT)
+
+    def connect(self):
+        self.follow("4.", CONNECT)
+        self.wait_until_connected()
+
+    def apply_lab(self, lab=LAB, *, doctor=True):
+        """Write their own values into the text of `lab.yaml`, and apply it."""
+        self.lab.write_text(self.adapted(lab))
+        if doctor:
+            self.follow("2.", LEND)
+        else:
+            self.run(read_page(LEND, "2.").steps[0].script)
 
     def follow_other_distributions(self):
         """Lend a host that has been joined by hand."""
         settings = block_with("registerWithTaints", RECIPE)
         self.host.run(f"echo '{settings}' >>/var/lib/kubelet/config.yaml")
         self.host.run(block_with("systemctl disable", RECIPE))
-        clean_up = manifests_of(RECIPE)[-1]["spec"]["template"]["spec"]["infrastructureSpec"]["spec"]["cleanUpCommands"]
+        clean_up = yaml.safe_load(block_with("cleanUpCommands:", RECIPE))["cleanUpCommands"]
         self.host.run("\n".join(f"{command} || true" for command in clean_up))
         self.follow("2.", RECIPE)
         self.follow("3.", RECIPE)
+        self.apply_lab(changed(LAB, RECIPE))
 
     def list_hosts(self, *hosts):
         """Make these test hosts the members of the set."""
@@ -128,6 +150,14 @@ class Newcomer:
 
 @contextmanager
 def newcomer(home, hosts=1):
+    """They have made their namespace, and have not connected the cluster yet."""
+    with installed(home, hosts) as user:
+        user.create_namespace()
+        yield user
+
+
+@contextmanager
+def installed(home, hosts):
     """fivespot and Cluster API are installed, and run with the roles that they ship with."""
     flags = (
         "--controllers=scheduledcapacity,scheduledmachineset",
@@ -144,6 +174,4 @@ def newcomer(home, hosts=1):
         # For `doctor`, a Deployment without replicas serves nothing. Its Pod must not start beside the process.
         unscheduled = {"spec": {"replicas": 1, "template": {"spec": {"schedulerName": "none"}}}}
         cluster.plane.api.patch("apps/v1", "Deployment", FLEET_ACCOUNT, SYSTEM_NAMESPACE, unscheduled)
-        user = Newcomer(cluster, home)
-        user.follow("1.")
-        yield user
+        yield Newcomer(cluster, home)

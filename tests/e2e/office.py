@@ -7,10 +7,10 @@ from ipaddress import ip_address, ip_network
 
 import yaml
 
-from e2e.newcomer import GUIDE, NAMESPACE, newcomer
+from e2e.newcomer import NAMESPACE, newcomer
 from e2e.real_hosts import current_version, failed_job_pods
 from harness.wait import eventually
-from support.doc_pages import read_page
+from support.guide import HELLO
 from testhosts import IMAGE
 from testhosts.lan import ROUTER, Lan
 from testhosts.pod_network import FIXED_NETWORK, deploy_pod_network
@@ -145,7 +145,7 @@ class Office:
 
     def _create_job(self, name):
         """The guide's Job, whose Pod is Running only when it has reached the wiki's Service."""
-        job = yaml.safe_load(self.user.adapted(read_page(GUIDE, "5.").files["job.yaml"]))
+        job = yaml.safe_load(self.user.adapted(HELLO))
         job["metadata"] = {"name": name, "namespace": NAMESPACE}
         script = f'until [ "$({_fetch(self._cluster_ip)})" = wiki ]; do sleep 1; done'
         job["spec"]["template"]["spec"]["initContainers"] = [
@@ -182,6 +182,5 @@ def office_of(user, mode="iptables", patience=180):
         opened = Office(user, lan, patience)
         opened.serve_wiki(user.cluster.hosts[-1])
         opened.start_daemon_set()
-        user.follow("3.")
-        user.wait_until_connected()
+        user.connect()
         yield opened

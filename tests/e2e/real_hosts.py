@@ -4,9 +4,10 @@ import json
 from contextlib import contextmanager
 from functools import partial
 
+from controlplane import select
 from harness.wait import eventually
 from support.log_folder import log_folder
-from testhosts.volume import ON_HOSTS
+from testhosts.tenants import JOB, list_processes
 
 TAINT = {"key": "example.com/lent", "value": "nights", "effect": "NoSchedule"}
 SWITCH = {"apiVersion": "spotschedules.5spot.finos.org/v1alpha1", "kind": "ManualSchedule"}
@@ -47,18 +48,20 @@ def failed_job_pods(api, since):
     return {pod["metadata"]["name"]: pod["status"] for pod in failed}
 
 
-def provide_volume(cluster):
-    """Offer a volume of the manual's storage class, and return its folder."""
-    spec = {
-        "storageClassName": "nfs",
-        "capacity": {"storage": "1Gi"},
-        "accessModes": ["ReadWriteMany"],
-        "hostPath": {"path": ON_HOSTS},
-    }
-    cluster.plane.api.create(
-        {"apiVersion": "v1", "kind": "PersistentVolume", "metadata": {"name": "nfs"}, "spec": spec}
-    )
-    return cluster.volume.path
+def assert_only_evicted(user, job, at_least=1):
+    """A scheduler that lags behind the cordon can put the Pod's successors on the Node, so the number varies."""
+    created = select(user.cluster.plane.audit(), verbs="create", resource="pods", subresource="eviction", code=201)
+    evicted = {entry["objectRef"]["name"] for entry in created}
+    assert len(evicted) >= at_least
+    assert all(name.startswith(f"{job}-") for name in evicted), evicted
+
+
+def wait_for_stubborn_pod(host):
+    until(lambda: JOB in list_processes(host).of_cluster, what=f"a Pod of the DaemonSet runs on {host.name}")
+
+
+def is_tainted(node):
+    return {"key": "example.com/lent", "effect": "NoSchedule"} in node["spec"].get("taints", ())
 
 
 def processes(host):

@@ -14,10 +14,9 @@ from fivespot.api import names
 from fivespot.cli.doctor.checks import CHECK_NAMES
 from harness import FLEET_ACCOUNT, MANIFESTS, SYSTEM_NAMESPACE, ManagerProcess
 from support import eventually
-from support.doc_pages import read_page
 from support.environment import Environment
 from support.machines import machine, reference, schedule
-from support.transcript import DOCS, replay, shell, shell_environment
+from support.transcript import replay, shell, shell_environment
 
 Shell = dict[str, str]
 
@@ -155,7 +154,6 @@ def test_doctor_finds_a_fault_of_each_sort(own_environment: Callable[..., Enviro
     with ManagerProcess(environment.plane, *arguments, account=FLEET_ACCOUNT):
         run(f"kubectl -n {SYSTEM_NAMESPACE} wait --for=create lease/5spot-fleet-leader", alice)
         run("kubectl fivespot doctor --strict", alice)
-        read_page(DOCS / "operate/install.md").run(tmp_path, alice, 180)
     run(f"kubectl -n {SYSTEM_NAMESPACE} scale deployment/{FLEET_ACCOUNT} --replicas=0", alice)
 
     environment.manager.stop()

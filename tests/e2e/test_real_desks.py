@@ -1,46 +1,42 @@
-"""The parallel Job of run-jobs.md finishes on the desks of workstations.md, whatever their owners do to them."""
+"""The parallel Job of jobs.md finishes on the desks of workstations.md, whatever their owners do to them."""
 
 import sys
 import time
 from datetime import datetime
 
 import pytest
-import yaml
 
 from e2e.newcomer import NAMESPACE, block_with, newcomer
-from e2e.real_hosts import provide_volume, until
+from e2e.real_hosts import until
 from support.doc_pages import read_page
+from support.guide import LAB, RUN_JOBS, changed
 from support.health_check import PAGE
 from support.transcript import DOCS
 
 pytestmark = [pytest.mark.server, pytest.mark.slow, pytest.mark.long, pytest.mark.usefixtures("hosts_available")]
 
-JOBS_PAGE = DOCS / "guides/run-jobs.md"
 PODS = 8
 TIMEOUT = 30
 """Instead of the page's five minutes, with which `./dev prove hosts` runs."""
-QUICKER = {"sleep 40": "sleep 2", "1800": "20", "100000": "$(cat /data/last-step)"}
+QUICKER = {"sleep 40": "sleep 2", "1800": "20"}
 
 
 def lend_desks(user, desks):
-    user.follow("3.")
-    user.wait_until_connected()
-    schedule, lab = yaml.safe_load_all(user.adapted(read_page(PAGE).files["lab.yaml"]).replace("20Gi", "1Mi"))
-    registration = lab["spec"]["template"]["spec"]["bootstrapSpec"]["spec"]["joinConfiguration"]["nodeRegistration"]
-    registration["kubeletExtraArgs"] += yaml.safe_load(block_with("exclude-disruption", PAGE))
-    (user.home / "lab.yaml").write_text(yaml.safe_dump_all([schedule, lab]))
-    user.run("kubectl create secret generic lab-ssh --from-file=value=lab-key; kubectl apply -f lab.yaml")
+    user.connect()
+    user.apply_lab(changed(LAB, PAGE).replace("20Gi", "1Mi"))
     user.list_hosts(*desks)
-    user.follow("3.", PAGE)
+    (user.home / "health-check.yaml").write_text(read_page(PAGE).files["health-check.yaml"])
+    user.run(block_with("apply -f health-check.yaml", PAGE))
     user.run(f"sed 's/timeoutSeconds: 300/timeoutSeconds: {TIMEOUT}/' health-check.yaml | kubectl apply -f -")
 
 
 class ParallelJob:
     def __init__(self, user):
-        self.user, self.volume = user, provide_volume(user.cluster)
+        self.user, self.volume = user, user.cluster.volume.path
+        user.follow("2.", RUN_JOBS)
         self.end_at(100_000)
-        text = user.adapted(read_page(JOBS_PAGE).files["train.yaml"])
-        for written, own in {**QUICKER, "  backoffLimit: 100\n": block_with("Indexed", JOBS_PAGE)}.items():
+        text = user.adapted(changed(read_page(RUN_JOBS).files["train.yaml"], DOCS / "reference/jobs.md", "train.yaml"))
+        for written, own in QUICKER.items():
             assert written in text
             text = text.replace(written, own)
         (user.home / "train.yaml").write_text(text)

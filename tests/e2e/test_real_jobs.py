@@ -3,15 +3,17 @@
 from datetime import UTC, datetime, timedelta
 
 import pytest
+import yaml
 
 from controlplane import select
 from e2e.real_hosts import SWITCH, history, logs_kept, processes, until
 from fivespot.api.names import API_VERSION, KIND, LABEL_MINUTES_LEFT, LABEL_UNTIL
 from fivespot.runtime.objects import parse_rfc3339, rfc3339
 from harness import MANAGER_USER
-from harness.manager import REPOSITORY
-from support.doc_pages import manifests_of
+from support.doc_pages import read_page
+from support.guide import RUN_JOBS, changed
 from support.rig import Rig
+from support.transcript import DOCS
 from testhosts import NAMESPACE, HostCluster
 
 pytestmark = [
@@ -127,7 +129,7 @@ def test_a_job_that_fits_runs_and_one_that_does_not_waits_for_the_next_opening()
 
 def job_of_the_guide(name, minutes=None):
     """The guide's Job with a program that ends at once; it asks for three hours unless ``minutes`` are given."""
-    [found] = manifests_of(REPOSITORY / "docs" / "guides" / "jobs-that-fit.md")
+    found = yaml.safe_load(changed(read_page(RUN_JOBS).files["render.yaml"], DOCS / "reference/jobs.md", "render.yaml"))
     found["metadata"] = {"name": name, "namespace": NAMESPACE}
     pod = found["spec"]["template"]["spec"]
     program = {"image": "localhost/busybox:test", "imagePullPolicy": "Never", "command": ["sh", "-c", "true"]}

@@ -11,10 +11,10 @@ import shutil
 import pytest
 import yaml
 
-from e2e.newcomer import GUIDE, newcomer
+from e2e.newcomer import newcomer
 from e2e.real_hosts import until
 from fivespot.api import names
-from support.doc_pages import read_page
+from support.guide import LAB
 
 pytestmark = [pytest.mark.server, pytest.mark.slow, pytest.mark.long, pytest.mark.usefixtures("hosts_available")]
 
@@ -74,7 +74,7 @@ MISTAKES = BY_HAND | BY_CONNECT
 def create_set_ups(user):
     user.run("fivespot connect prod --only shared | kubectl apply -f -")
     printed = json.loads(user.run("fivespot connect prod --only secrets --only cluster -o json 2>/dev/null"))["items"]
-    printed += yaml.safe_load_all(user.adapted(read_page(GUIDE).files["lab.yaml"]))
+    printed += yaml.safe_load_all(user.adapted(LAB))
     correct = {each["metadata"]["name"] if each["kind"] == "Secret" else each["kind"]: each for each in printed}
     for namespace, (make_mistake, _) in MISTAKES.items():
         objects = copy.deepcopy(correct)
@@ -148,9 +148,8 @@ def test_each_mistake_is_named_by_day_and_its_remedy_cures_it(tmp_path):
 def test_a_node_that_is_listed_by_mistake_is_named_refused_and_not_reset(tmp_path):
     with newcomer(tmp_path) as user:
         user.cluster.join_by_hand(user.host)
-        user.follow("3.")
-        (tmp_path / "lab.yaml").write_text(user.adapted(read_page(GUIDE).files["lab.yaml"]))
-        user.run("kubectl create secret generic lab-ssh --from-file=value=lab-key; kubectl apply -f lab.yaml")
+        user.connect()
+        user.apply_lab(doctor=False)
         until(lambda: [each["code"] for each in user.findings()] == ["AlreadyANode"], what="doctor names it")
         node = "pgrep -x kubelet; cat /etc/kubernetes/kubelet.conf"
         before = user.host.run(node)

@@ -8,8 +8,9 @@ from pathlib import Path
 import pytest
 import yaml
 
-from e2e.newcomer import GUIDE, block_with
+from e2e.newcomer import block_with
 from e2e.office import BALANCER, NODE_PORT, office
+from support.guide import LEND
 from support.releases import guard_files
 from support.transcript import DOCS
 from testhosts.pod_network import FIXED_NETWORK
@@ -44,6 +45,12 @@ def morning_without_clean_up(lab):
     lab.desk.run("test -e /etc/kubernetes/kubelet.conf; systemctl start ssh")
 
 
+def label_the_host(user):
+    hosts = yaml.safe_load(user.adapted(block_with("node-labels", DOCS / "reference/scheduledmachineset.md")))
+    user.run(f"kubectl patch sms/lab --type=merge -p '{json.dumps({'spec': {'hosts': hosts}})}'")
+    user.run(f"kubectl wait sm/{user.name} --for=jsonpath='{{.metadata.generation}}'=2")
+
+
 def expect_owner_cut_off(lab):
     lab.until(lambda: lab.owner_fetches(BALANCER) == "", what="the old rules cut the owner off")
     assert lab.colleague_fetches(NODE_PORT) == ""
@@ -62,12 +69,14 @@ def test_each_night_is_like_the_first_and_each_reset_gives_the_owner_their_netwo
     with office_with_desk(tmp_path, mode, backend) as lab:
         # Neither the entry's name nor its address is the Node's.
         lab.user.name = "lab-8"
-        lab.user.follow("4.")
+        lab.user.apply_lab()
         lab.night()
         lab.morning()
         lab.expect_network_as_before()
 
+        label_the_host(lab.user)
         lab.night()
+        assert "example.com/gpu" in lab.user.nodes()[lab.desk.name]["metadata"]["labels"]
         morning_without_clean_up(lab)
 
         lab.night()
@@ -81,7 +90,7 @@ def test_each_night_is_like_the_first_and_each_reset_gives_the_owner_their_netwo
 @pytest.mark.contract("B19.12")
 def test_a_desk_that_the_guard_of_0_6_0_has_left_dirty_works_at_its_next_join(tmp_path):
     with office_with_desk(tmp_path) as lab:
-        lab.user.follow("4.")
+        lab.user.apply_lab()
         lab.night()
         for name, content in guard_files("0.6.0").items():
             lab.desk.run(f"printf %s {shlex.quote(content)} >/usr/local/lib/fivespot-host/{name}")
@@ -102,13 +111,13 @@ def test_the_rehearsal_fails_on_a_desk_that_drops_the_tunnel_and_troubleshooting
             lab.lan.plug_in(desk)
             desk.run(f"rm {FIXED_NETWORK}")
         closed.run("iptables -A INPUT -p udp --dport 8472 -j DROP")
-        user.follow("4.")
+        user.apply_lab()
         user.list_hosts(closed, sound)
-        check = block_with("network-peer", GUIDE)
+        check = block_with("network-peer", LEND)
         # No server is lent yet, so nothing is checked.
         with pytest.raises(AssertionError, match="timed out"):
             user.run(check.replace("=1m", "=5s"))
-        user.follow("5.")
+        user.follow("3.", LEND)
         user.run("kubectl wait sm --all --for=condition=MachineReady --timeout=2m")
 
         with pytest.raises(AssertionError, match="timed out"):
@@ -127,7 +136,7 @@ def test_the_rehearsal_fails_on_a_desk_that_drops_the_tunnel_and_troubleshooting
 
 
 def lend_with_kubeadm(user):
-    user.follow("4.")
+    user.apply_lab()
     clean_up = yaml.safe_load(block_with("kubeadm reset", DOCS / "reference/cluster-api.md"))
     spec = {"handback": {"enforceOnHost": False}, "infrastructureSpec": {"spec": clean_up}}
     user.run(f"kubectl patch sms/lab --type=merge -p {shlex.quote(json.dumps({'spec': {'template': {'spec': spec}}}))}")

@@ -1,16 +1,15 @@
 """lend-outside-trading.md works as written, with real Cluster API and a test host."""
 
 import json
-import shutil
 from datetime import UTC, datetime, timedelta
 
 import pytest
 import yaml
 
-from e2e.newcomer import GUIDE as FIRST_GUIDE
 from e2e.newcomer import NAMESPACE, newcomer
 from e2e.real_hosts import until
 from support.doc_pages import Walkthrough, read_page
+from support.guide import HELLO
 from support.trading import EXAMPLE, GUIDE, by_name, closure, gate
 from testhosts.tenants import list_processes
 
@@ -34,7 +33,6 @@ class Trader:
 
     def __init__(self, user):
         self.user, self.file = user, user.home / EXAMPLE.name
-        shutil.copytree(EXAMPLE.parent, user.home / "manifests/examples")
         self.follow("1.")
         as_in_the_first_guide = self.file.read_text().replace("rack-1", "lab-1").replace("192.0.2.71", "192.0.2.41")
         self._text = user.adapted(as_in_the_first_guide)
@@ -61,7 +59,7 @@ class Trader:
         return self.user.api.list("cluster.x-k8s.io/v1beta2", "Machine", NAMESPACE)
 
     def run_job(self):
-        job = read_page(FIRST_GUIDE, "5.").files["job.yaml"].replace("pool: lab", "pool: racks")
+        job = HELLO.replace("pool: lab", "pool: racks")
         (self.user.home / "job.yaml").write_text(self.user.adapted(job))
         self.user.run("kubectl delete --ignore-not-found -f job.yaml; kubectl apply -f job.yaml")
         self.user.run("kubectl wait job/hello --for=jsonpath='{.status.ready}'=1 --timeout=170s")
@@ -74,8 +72,7 @@ class Trader:
 @pytest.mark.timeout(1200)
 def test_a_rack_runs_a_job_from_a_close_to_an_opening_and_is_taken_back_by_the_kill_switch(tmp_path):
     with newcomer(tmp_path) as user:
-        user.follow("3.")
-        user.wait_until_connected()
+        user.connect()
         trader = Trader(user)
         trader.follow("2.")
 

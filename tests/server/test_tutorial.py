@@ -1,8 +1,7 @@
-"""The README, the tutorial, the guide for forty servers and the tour work as written, with the real kubectl."""
+"""The README, the tutorial and the tour work as written, with the real kubectl."""
 
 from __future__ import annotations
 
-import csv
 import os
 import pty
 import re
@@ -11,9 +10,7 @@ import sys
 import threading
 from collections.abc import Iterator
 from contextlib import suppress
-from datetime import datetime
 from pathlib import Path
-from zoneinfo import ZoneInfo
 
 import pytest
 
@@ -43,18 +40,6 @@ def test_the_tutorial_works_from_top_to_bottom(demo: str, tmp_path: Path) -> Non
     kubectl = build(kubernetes_version()).kubectl
     user = shell_environment(tmp_path, kubectl, tmp_path / "demo.kubeconfig")
     replay("guides/tutorial.md", user)
-
-
-def test_forty_servers_are_lent_booked_and_reported(demo: str, tmp_path: Path) -> None:
-    user = shell_environment(tmp_path, build(kubernetes_version()).kubectl, tmp_path / "demo.kubeconfig")
-    replay("guides/forty-servers.md", user)
-    doctor = shell("fivespot doctor", user)
-    assert doctor.returncode == 0, doctor.stdout
-    owners = list(csv.DictReader((tmp_path / "month.csv").read_text().splitlines()))
-    assert len(owners) == 40
-    assert {(row["activations"], row["lateHandbacks"]) for row in owners} == {("1", "0")}
-    booked = shell("kubectl get sm lab-7 -o jsonpath={.status.bookedFrom}", user).stdout
-    assert f"{datetime.fromisoformat(booked).astimezone(ZoneInfo('Europe/Berlin')):%a %H:%M}" == "Thu 18:00"
 
 
 @pytest.fixture

@@ -15,6 +15,7 @@ emergency-reclaim.md: operate/emergency-reclaim.md
 exchange-data.md: schedules/exchanges.md
 exchanges.md: schedules/exchanges.md
 gitops.md: operate/gitops.md
+guides/jobs-that-fit.md: reference/jobs.md
 guides/kubectl-plugin.md: reference/kubectl-plugin.md
 guides/report.md: reference/report.md
 guides/schedule-a-machine.md: guides/tutorial.md

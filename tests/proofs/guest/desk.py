@@ -1,4 +1,4 @@
-"""The guest as a workstation, prepared and lent with the lines of workstations.md."""
+"""The guest as a workstation, prepared and lent with the lines of the guide and of workstations.md."""
 
 from __future__ import annotations
 
@@ -14,10 +14,11 @@ from e2e.newcomer import block_with
 from e2e.nights.lending import HOUR
 from e2e.nights.night import Outcome
 from proofs.proof import REPORTS, Budget, Result
-from support.doc_pages import read_page
+from support.doc_pages import Walkthrough, blocks_run_by, read_page
+from support.guide import LAB, changed
 from support.transcript import DOCS
 from testguest import prepare, unavailable
-from testhosts import NAMESPACE
+from testhosts import IMAGE, NAMESPACE
 
 from . import cases
 from .evening import Night, lend, set_up
@@ -27,6 +28,8 @@ from .outcome import outcome_of
 from .server import Server
 
 _PAGE = DOCS / "guides/workstations.md"
+_PREPARE = DOCS / "guides/prepare-a-server.md"
+_UNINSTALL = DOCS / "guides/uninstall.md"
 _LOGS = REPORTS / "desk"
 _DISK_PERCENT = 88
 _OWNERS_SHARE = 0.9
@@ -38,6 +41,8 @@ _PODS = "/sys/fs/cgroup/kubepods*"
 _AS_OWNER = "runuser --user=owner --"
 _CAN_SUSPEND = "busctl call org.freedesktop.login1 /org/freedesktop/login1 org.freedesktop.login1.Manager CanSuspend"
 _RESTARTS = "systemctl show --value --property=NRestarts kubelet"
+_CONFIG = "/etc/containerd/config.toml"
+_DOCKERS_CONFIG = 'disabled_plugins = ["cri"]'
 _IMAGES = "ctr -n k8s.io images ls -q"
 
 
@@ -75,6 +80,7 @@ class Desk:
 
     def steps(self):
         return (
+            self.server_preparation,
             self.preparation,
             self.another_computer,
             self.full_disk,
@@ -85,9 +91,21 @@ class Desk:
             self.undoing,
         )
 
+    def server_preparation(self) -> list[str]:
+        """containerd begins as Docker's package leaves it."""
+        self._server.guest.boot()
+        self._run(f"echo '{_DOCKERS_CONFIG}' >{_CONFIG}; systemctl restart containerd; sysctl -w net.ipv4.ip_forward=0")
+        self._run("ssh-keygen -q -t ed25519 -N '' -f lab-key")
+        self._follow(read_page(_PREPARE))
+        login = "-o StrictHostKeyChecking=no -o BatchMode=yes lending@127.0.0.1"
+        printed = self._run(block_with("ctr plugins", _PREPARE).replace("lending@192.0.2.41", f"-n {login}"))
+        # The guest can pull no sandbox image, and has no AppArmor.
+        own = f'[plugins."io.containerd.grpc.v1.cri"]\nsandbox_image = "{IMAGE}"\ndisable_apparmor = true'
+        self._run(f"echo '{own}' >>{_CONFIG}; systemctl restart containerd")
+        return [f"the check prints: {' '.join(printed.split())}"]
+
     def preparation(self) -> list[str]:
         """Before the page's block the guest can suspend, and its kubelet keeps failing."""
-        self._server.guest.boot()
         self._before = set_up(self._server)
         self._run(
             "rm /etc/systemd/system/kubelet.service.d/emulation.conf\n"
@@ -95,14 +113,14 @@ class Desk:
             f"timeout 120 sh -c 'until [ $({_RESTARTS}) != 0 ]; do sleep 2; done'"
         )
         assert "yes" in self._run(_CAN_SUSPEND), "the guest cannot suspend anyway"
-        self._follow("1.")
+        self._follow(read_page(_PAGE, "1."))
         refusal = self._run("! systemctl suspend 2>&1").strip()
         assert "yes" not in self._run(_CAN_SUSPEND), "a desktop would still offer to suspend"
         return [f"`systemctl suspend` says: {refusal}"]
 
     def another_computer(self) -> list[str]:
         self._run("hostname lab-2")
-        lab = read_page(_PAGE).files["lab.yaml"].replace("20Gi", "300Mi")
+        lab = changed(LAB, _PAGE).replace("20Gi", "300Mi")
         self._lender.apply_guide(self._server.guest.ssh_port, lab)
         self._lender.open_until(int(time.time() + HOUR))
         self._lender.until(lambda: "status 99" in self._lender.status.message, "the status names the failed check")
@@ -171,11 +189,13 @@ class Desk:
         return ["no start of the kubelet and no warning in 30 s"]
 
     def other_cgroup_driver(self) -> list[str]:
-        """This lending also has the page's clean-up that removes the images."""
+        """This lending also has troubleshooting's clean-up that removes the images."""
         use_kubelet_defaults(self._lender.cluster, "cgroupfs")
         self._run("sed -i 's/SystemdCgroup = true/SystemdCgroup = false/' /etc/containerd/config.toml")
         self._run("systemctl restart containerd")
-        clean_up = {"infrastructureSpec": {"spec": yaml.safe_load(block_with("cleanUpCommands:\n  - ", _PAGE))}}
+        clean_up = {
+            "infrastructureSpec": {"spec": yaml.safe_load(block_with("images rm", DOCS / "operate/troubleshooting.md"))}
+        }
         change = {"spec": {"template": {"spec": clean_up}}}
         self._lender.api.patch("5spot.finos.org/v1alpha1", "ScheduledMachineSet", "lab", NAMESPACE, change)
         self._lender.until(lambda: self._lender.status.in_schedule is False, "the first night is over")
@@ -202,16 +222,22 @@ class Desk:
 
     def undoing(self) -> list[str]:
         self._run("ctr -n k8s.io images import /opt/image.tar")
-        self._follow("Undo it")
+        for test in ("tests/e2e/test_real_guide.py", "tests/proofs/guest/desk.py"):
+            for block in blocks_run_by(_UNINSTALL, test):
+                self._follow(block)
+        assert self._run(f"getent passwd lending || cat {_CONFIG}").strip() == _DOCKERS_CONFIG
         assert "yes" in self._run(_CAN_SUSPEND)
         assert not self._run(_IMAGES)
-        names = " -o ".join(f"-name '{name}*'" for name in ("fivespot", "owner-first", "take-back", "workstation"))
-        assert not (left := self._run(f"find /etc /usr/local /var/lib {names}")), left
+        names = " -o ".join(
+            f"-name '{name}*'" for name in ("fivespot", "owner-first", "take-back", "workstation", "*lending")
+        )
+        assert not (left := self._run(f"find /etc /home /usr/local /var/lib {names}")), left
         return ["it can suspend, and no file or image is left"]
 
-    def _follow(self, section: str) -> None:
-        [step] = read_page(_PAGE, section).steps
-        self._run(step.script.replace("'ana ", "'owner "))
+    def _follow(self, blocks: Walkthrough) -> None:
+        assert blocks.steps
+        for step in blocks.steps:
+            self._run(step.script.replace("'ana ", "'owner "))
 
     def _set_clock(self) -> None:
         """The emulated clock drifts, and a certificate from the future would fail a join."""

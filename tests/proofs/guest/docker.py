@@ -67,7 +67,7 @@ def _play_nights(lab: Office, server: Server) -> list[str]:
     server.run(_START_DOCKER)
     lab.set_up_desk(server.guest)
     lab.user.host, lab.user.name = server.guest, HOST
-    lab.user.follow("4.")
+    lab.user.apply_lab()
     for night in range(1, _NIGHTS + 1):
         say_to_stderr(f"night {night} of {_NIGHTS}")
         # The emulated clock falls behind, and a certificate from the future would fail the join.

@@ -12,12 +12,12 @@ from string import Template
 import yaml
 
 from controlplane import select
-from e2e.newcomer import GUIDE, zone_with_office_hours
+from e2e.newcomer import zone_with_office_hours
 from fivespot.api import names
 from fivespot.lending.status import Status
 from harness import FLEET_ACCOUNT, SYSTEM_NAMESPACE, ManagerProcess
 from harness.wait import eventually
-from support.doc_pages import read_page
+from support.guide import HELLO, LAB
 from testhosts import IMAGE, NAMESPACE, HostCluster
 
 from .server import SCRATCH_MIB, SHM_MIB
@@ -44,7 +44,7 @@ class Lender:
         stored = self.api.find(names.API_VERSION, names.KIND, HOST, NAMESPACE)
         return Status((stored or {}).get("status", {}))
 
-    def apply_guide(self, ssh_port: int, lab: str | None = None) -> None:
+    def apply_guide(self, ssh_port: int, lab: str = LAB) -> None:
         """Apply the guide's schedule, set and Job. The schedule stays closed until :meth:`open_until`.
 
         :param lab: the text of another ``lab.yaml``.
@@ -55,10 +55,9 @@ class Lender:
             "gracefulShutdownTimeout: 0s": f"gracefulShutdownTimeout: 0s\n      nodeDrainTimeout: {DRAIN}s",
             "busybox:1.37": IMAGE,
         }
-        files = read_page(GUIDE).files
-        manifests = "\n---\n".join([lab or files["lab.yaml"], files["job.yaml"]])
+        manifests = f"{lab}\n---\n{HELLO}"
         for written, own in own_values.items():
-            assert written in manifests, f"{GUIDE.name} does not say {written!r} any more"
+            assert written in manifests, f"the guide does not say {written!r} any more"
             manifests = manifests.replace(written, own)
         plane, here = self.cluster.plane, f"--namespace={NAMESPACE}"
         plane.kubectl("create", "secret", "generic", "lab-ssh", here, f"--from-file=value={self.cluster.ssh_key}")

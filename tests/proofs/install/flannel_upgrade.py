@@ -4,11 +4,10 @@ from __future__ import annotations
 
 from pathlib import Path
 
-from e2e.newcomer import GUIDE, NAMESPACE, Newcomer
+from e2e.newcomer import NAMESPACE, Newcomer
 from e2e.office import Office, office_of
 from fivespot import __version__
 from harness import MANIFESTS, SYSTEM_NAMESPACE
-from support.doc_pages import read_page
 from testhosts import HostCluster
 
 from .cluster import Facts
@@ -24,14 +23,15 @@ def upgrade_on_flannel(cluster: HostCluster, scratch: Path, images: Path, previo
     home = scratch / "home"
     home.mkdir()
     user = Newcomer(cluster, home)
-    user.follow("1.")
+    user.create_namespace()
     with office_of(user) as lab:
         cluster.plane.kubectl("apply", "-f", str(MANIFESTS / "manager" / "namespace.yaml"))
         helm_upgrade(cluster, SYSTEM_NAMESPACE, {"image": {"repository": REPOSITORY}}, chart)
         ready_pods(cluster, previous, agents=0)
         lab.lan.plug_in(desk)
         lab.set_up_desk(desk)
-        _apply_the_guides_set(user)
+        # `doctor` would warn of the older manager.
+        user.apply_lab(doctor=False)
         lab.night()
         yield f"{previous} lends a guarded host on Flannel", f"Jobs in {lab.pod_ranges[-1]} reach a Service"
 
@@ -47,14 +47,6 @@ def upgrade_on_flannel(cluster: HostCluster, scratch: Path, images: Path, previo
         lab.morning()
         lab.expect_owner_connected()
         yield "The night after it", f"Jobs in {lab.pod_ranges[-1]} reach a Service, and by day the owner does"
-
-
-def _apply_the_guides_set(user: Newcomer) -> None:
-    """Take step 4 without `doctor`, which would warn of the older manager."""
-    files, (apply, _doctor) = read_page(GUIDE, "4.")
-    (user.home / "lab.yaml").write_text(user.adapted(files["lab.yaml"]))
-    user.run(apply.script)
-    user.run("kubectl wait sms/lab --for=condition=Ready --timeout=2m")
 
 
 def _identities(lab: Office) -> list[str]:

@@ -47,7 +47,7 @@ def test_a_node_says_how_long_it_has_left(lab):
     lab.until(2, "03:00")
     labels = lab.rig.named("lab-1").node()["metadata"]["labels"]
     lines = [f"{key}={labels[key]}" for key in sorted(labels) if key.endswith(("/minutes-left", "/until"))]
-    compare_text("guides/jobs-that-fit.md", "at 03:00 the Node has", "\n".join(lines))
+    compare_text("reference/jobs.md", "at 03:00 the Node has", "\n".join(lines))
 
 
 def test_a_night_is_foreseen_and_a_server_that_is_switched_off_is_silent(lab):

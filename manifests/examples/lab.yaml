@@ -1,0 +1,57 @@
+# A lab's servers join a kubeadm cluster on weekday nights, and are back at 07:00.
+# docs/guides/lend-a-server.md explains this file. It needs a Cluster "prod" and the Secret "lab-ssh".
+apiVersion: spotschedules.5spot.finos.org/v1alpha1
+kind: TimeBasedSpotSchedule
+metadata: {name: nights}
+spec:
+  timezone: Europe/Berlin  # EDIT
+  windows:
+    - {days: [mon-fri], start: "19:00", end: "07:00"}
+---
+apiVersion: 5spot.finos.org/v1alpha1
+kind: ScheduledMachineSet
+metadata: {name: lab}
+spec:
+  template:
+    spec:
+      clusterName: prod
+      schedule: {apiVersion: spotschedules.5spot.finos.org/v1alpha1, kind: TimeBasedSpotSchedule, name: nights}
+      handback:
+        # The server is back when the schedule closes, even if the schedule breaks during the night.
+        deadline: 0s
+        onScheduleFailure: HandBack
+        # The guard on the server stops the jobs on time even if the cluster is down, and confirms that.
+        enforceOnHost: true
+        # A label of the Node tells Jobs how many minutes are left.
+        announce: true
+      # When you take a server back by hand, its drain begins at once, and not after five minutes.
+      gracefulShutdownTimeout: 0s
+      # Without a taint, any production Pod could land on somebody's desk.
+      nodeTaints: [{key: example.com/lent, effect: NoSchedule}]
+      # Jobs select the lent Nodes by this label.
+      machineTemplate:
+        labels: {node.cluster.x-k8s.io/pool: lab}
+      bootstrapSpec:
+        apiVersion: bootstrap.cluster.x-k8s.io/v1beta2
+        kind: KubeadmConfig
+        spec:
+          joinConfiguration:
+            nodeRegistration:
+              kubeletExtraArgs:
+                # Swap can stay on. With cgroup v2, Pods do not use it.
+                - {name: fail-swap-on, value: "false"}
+                # This much memory and this many process ids are kept for the system and the owner.
+                - {name: system-reserved, value: "memory=2Gi,pid=4096"}  # EDIT
+      infrastructureSpec:
+        apiVersion: infrastructure.cluster.x-k8s.io/v1beta2
+        kind: RemoteMachine
+        spec:
+          user: lending
+          useSudo: true
+          sshKeyRef: {name: lab-ssh}
+          cleanUpCommands:
+            # k0smotron runs this even if the guard has refused the join. The test for the guard's file
+            # spares a permanent node that you list by mistake.
+            - sh -c 'test ! -e /var/lib/kubelet/fivespot-lending || kubeadm reset --force'
+  hosts:
+    - {name: lab-1, hostID: SN-4711, infrastructure: {address: 192.0.2.41}}  # EDIT

@@ -1,0 +1,41 @@
+"""The pages of the guide, its one ``lab.yaml``, and the changes that pages make to a file of another page.
+
+A change is a block of ``text`` whose first line says where it goes, as in ``# lab.yaml, below system-reserved``.
+"""
+
+import re
+from itertools import takewhile
+
+from .doc_pages import read_page
+from .transcript import DOCS
+
+CONNECT = DOCS / "guides/existing-cluster.md"
+LEND = DOCS / "guides/lend-a-server.md"
+RUN_JOBS = DOCS / "guides/run-jobs.md"
+LAB = (DOCS.parent / "manifests/examples/lab.yaml").read_text()
+HELLO = read_page(LEND).files["hello.yaml"]
+
+_CHANGE = re.compile(r"^```text\n( *# (\S+), (above|below|in place of) (\S+)\n.*?)^```$", re.MULTILINE | re.DOTALL)
+
+
+def changes_on(page, file):
+    """Return the lines of each change, with its position and the word by which it names a line of the file."""
+    return [(block, where, word) for block, name, where, word in _CHANGE.findall(page.read_text()) if name == file]
+
+
+def changed(text, page, file="lab.yaml"):
+    """Paste a page's changes into the text of a file, as they are indented on the page."""
+    changes = changes_on(page, file)
+    assert changes, f"{page.name} does not change {file}"
+    for block, where, word in changes:
+        lines = text.splitlines(keepends=True)
+        [start] = [number for number, line in enumerate(lines) if re.match(rf"[^#]*\b{word}[:,]", line)]
+        end = start + 1 + len(_nested_lines(*lines[start:]))
+        before, after = {"above": (start, start), "below": (end, end), "in place of": (start, end)}[where]
+        text = "".join([*lines[:before], block, *lines[after:]])
+    return text
+
+
+def _nested_lines(field, *following):
+    deeper = field.removesuffix(field.lstrip()) + " "
+    return list(takewhile(lambda line: line.startswith(deeper), following))

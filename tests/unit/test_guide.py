@@ -1,0 +1,66 @@
+"""No page of the manual undoes what another has set up in `lab.yaml`."""
+
+import os
+import subprocess
+
+import pytest
+import yaml
+from click.testing import CliRunner
+
+from fivespot.cli.main import cli
+from fivespot.lending.child_kinds import add_node_labels, registration_labels
+from support.doc_commands import PAGES
+from support.doc_pages import manifests_of
+from support.guide import LAB, LEND, RUN_JOBS, changed, changes_on
+from support.transcript import DOCS
+
+BRANCHES = [page for page in PAGES if changes_on(page, "lab.yaml")]
+
+
+def template_of(lab):
+    _schedule, machine_set = yaml.safe_load_all(lab)
+    return machine_set["spec"]["template"]["spec"]
+
+
+def test_no_page_defines_the_set_again():
+    names = [obj["metadata"]["name"] for page in PAGES for obj in manifests_of(page) if obj["kind"].endswith("Set")]
+    assert names
+    assert "lab" not in names
+
+
+@pytest.mark.parametrize("page", BRANCHES, ids=lambda page: page.name)
+def test_a_change_outlasts_the_spreadsheet_and_the_jobs_still_fit(page, tmp_path):
+    lab, inventory = tmp_path / "lab.yaml", tmp_path / "servers.csv"
+    lab.write_text(changed(LAB, page))
+    inventory.write_text("name,infrastructure.address\nlab-1,192.0.2.41\nlab-2,192.0.2.42\n")
+    for command in (["hosts", str(inventory), f"--into={lab}"], ["timeline", "-f", str(lab)]):
+        result = CliRunner().invoke(cli, command)
+        assert result.exit_code == 0, result.output
+
+    template = template_of(lab.read_text())
+    assert template == template_of(changed(LAB, page))
+    assert template["handback"]["announce"]
+    pods = [
+        obj["spec"]["template"]["spec"]
+        for each in (LEND, RUN_JOBS)
+        for obj in manifests_of(each)
+        if obj["kind"] == "Job"
+    ]
+    assert pods
+    for pod in pods:
+        assert pod.get("nodeSelector", {}).items() <= template["machineTemplate"]["labels"].items()
+        assert {taint["key"] for taint in template["nodeTaints"]} <= {each["key"] for each in pod["tolerations"]}
+
+
+@pytest.mark.parametrize(
+    ("name", "host_name", "status"),
+    [("lab-1", "lab-1", 0), ("lab-1", "LAB-1", 0), ("lab-1", "lab-10", 99), ("lab-10", "lab-1", 99)],
+)
+def test_a_workstation_joins_only_under_its_own_name(name, host_name, status, tmp_path):
+    bootstrap = template_of(changed(LAB, DOCS / "guides/workstations.md"))["bootstrapSpec"]
+    labels = registration_labels(bootstrap["kind"], "RemoteMachine", name, {})
+    add_node_labels(bootstrap["kind"], bootstrap["apiVersion"], bootstrap["spec"], labels)
+    (tmp_path / "kubeadm-join-config.yaml").write_text(yaml.safe_dump(bootstrap["spec"]["joinConfiguration"]))
+    [check] = bootstrap["spec"]["preKubeadmCommands"]
+    script = f"hostname() {{ echo {host_name}; }}; {check.replace('/run/kubeadm', str(tmp_path))}"
+    assert subprocess.run(["sh", "-c", script], env={"PATH": os.defpath}, check=False).returncode == status
