@@ -129,24 +129,13 @@ def explain(evaluated: Evaluated, user: str = "") -> Explanation:
     ready = _statement(evaluated.status, ConditionType.READY)
     decision = _decision(evaluated)
     schedule = _schedule(evaluated)
-    doubt = _in_doubt(evaluated)
-    health = health_of(evaluated.reported, snapshot.head.generation) if doubt else _health(evaluated)
-    if schedule.active is not None:
-        announced = Announced(snapshot.spec.schedule.name, schedule.active, schedule.since, schedule.next_change)
-        health = health.at(snapshot.now, announced)
-    spec = mapping_at(evaluated.body, "spec")
-    health = with_changed_host_id(health, evaluated.status.unconfirmed, server_of(spec))
-    owned = whose(owners_of(spec), address_of(server_of(spec))) if health.trouble is not None else ""
-    settled = Settled.CANNOT_TELL if doubt else Settled.of(health)
-    if settled is Settled.AS_WANTED and _kept_by_other_name(evaluated):
-        settled = Settled.NOT_AS_WANTED
-    reported = not plan.quiet and not evaluated.unanswered
-    message = plan.message if reported else (evaluated.unanswered or _unreadable(snapshot) or plan.why_waiting)
-    machine = snapshot.machine
+    health = _present_health(evaluated, schedule)
+    settled = _settled(evaluated, health)
+    owned = _whose(evaluated, health)
+    phase, reason, message = _state(evaluated, ready)
     late = _late(evaluated, health)
-    headline = clean(_headline(evaluated, None if doubt else health, plain(message), owned), _TEXT)
-    if receipt := receipt_line(health):
-        headline = f"{headline}; {receipt}"
+    headline = _headline(evaluated, health, plain(message), owned)
+    machine = snapshot.machine
     return Explanation(
         machine=f"{snapshot.head.namespace}/{snapshot.head.name}",
         settled=settled,
@@ -158,14 +147,14 @@ def explain(evaluated: Evaluated, user: str = "") -> Explanation:
         since=decision.since,
         precedence=tuple(_precedence(evaluated, schedule)),
         schedule=schedule,
-        phase=plan.phase.value if reported else "",
-        reason=ready.reason if reported else "",
+        phase=phase,
+        reason=reason,
         message=clean(message, _TEXT),
         node=clean(machine.node, _TEXT) if machine is not None else "",
         due=tuple(describe_step(snapshot, step) for step in plan.steps),
         next=tuple(coming(evaluated)),
         reported=_reported(evaluated, ready, settled),
-        also=(*([late] if late is not None and late.message not in headline else []), *_also(evaluated.status)),
+        also=tuple(_also(evaluated.status, late, headline)),
         remedies=tuple(replace(each, problem=clean(each.problem, _TEXT)) for each in remedies(evaluated, user)),
         unread=evaluated.unread,
         at=snapshot.now,
@@ -206,6 +195,16 @@ def _kept_by_other_name(evaluated: Evaluated) -> bool:
     return holder.late_back or not holder.wanted
 
 
+def _present_health(evaluated: Evaluated, schedule: ScheduleFacts) -> Health:
+    """Judge the machine at this moment. If the evaluation is in doubt, judge the controller's last report."""
+    snapshot = evaluated.snapshot
+    health = health_of(evaluated.reported, snapshot.head.generation) if _in_doubt(evaluated) else _health(evaluated)
+    if schedule.active is not None:
+        announced = Announced(snapshot.spec.schedule.name, schedule.active, schedule.since, schedule.next_change)
+        health = health.at(snapshot.now, announced)
+    return with_changed_host_id(health, evaluated.status.unconfirmed, server_of(mapping_at(evaluated.body, "spec")))
+
+
 def _health(evaluated: Evaluated) -> Health:
     """Judge the status that the controller would write now, with the problems that it alone can know."""
     head = evaluated.snapshot.head
@@ -228,17 +227,50 @@ def _health(evaluated: Evaluated) -> Health:
     )
 
 
+def _settled(evaluated: Evaluated, health: Health) -> Settled:
+    """Say whether the machine is in the desired state."""
+    if _in_doubt(evaluated):
+        return Settled.CANNOT_TELL
+    settled = Settled.of(health)
+    if settled is Settled.AS_WANTED and _kept_by_other_name(evaluated):
+        return Settled.NOT_AS_WANTED
+    return settled
+
+
+def _whose(evaluated: Evaluated, health: Health) -> str:
+    """Name the owners and the address of a server that is in trouble."""
+    if health.trouble is None:
+        return ""
+    spec = mapping_at(evaluated.body, "spec")
+    return whose(owners_of(spec), address_of(server_of(spec)))
+
+
+def _state(evaluated: Evaluated, ready: Statement) -> tuple[str, str, str]:
+    """Return the phase, reason and message that the controller would report, or only why they are unknown."""
+    plan = evaluated.plan
+    if plan.quiet or evaluated.unanswered:
+        return "", "", evaluated.unanswered or _unreadable(evaluated.snapshot) or plan.why_waiting
+    return plan.phase.value, ready.reason, plan.message
+
+
 def _late(evaluated: Evaluated, health: Health) -> Statement | None:
     """Return the stored condition, unless the machine has since become what is wanted."""
     late = _statement(evaluated.reported, ConditionType.LATE)
     return late if late.status == "False" or (late.status == "True" and health.late) else None
 
 
-def _headline(evaluated: Evaluated, health: Health | None, message: str, owned: str) -> str:
-    """Sum the machine up in one sentence. ``health`` is None if it cannot be told."""
+def _headline(evaluated: Evaluated, health: Health, message: str, owned: str) -> str:
+    """Return the summary, followed by the guard's receipt if there is one."""
+    summary = clean(_summary(evaluated, health, message, owned), _TEXT)
+    receipt = receipt_line(health)
+    return f"{summary}; {receipt}" if receipt else summary
+
+
+def _summary(evaluated: Evaluated, health: Health, message: str, owned: str) -> str:
+    """Sum the machine up in one sentence."""
     snapshot = evaluated.snapshot
     name = f"{snapshot.head.namespace}/{snapshot.head.name}"
-    if health is None:
+    if _in_doubt(evaluated):
         return f"cannot tell whether {name} is as wanted: {message or _unreadable(snapshot)}"
     name = f"{name} ({owned})" if owned else name
     if health.settled and not health.late:
@@ -389,7 +421,10 @@ def _reported(evaluated: Evaluated, ready: Statement, settled: Settled) -> State
     )
 
 
-def _also(status: Status) -> Iterator[Statement]:
+def _also(status: Status, late: Statement | None, headline: str) -> Iterator[Statement]:
+    """Yield the conditions that add something to the headline and the state."""
+    if late is not None and late.message not in headline:
+        yield late
     seen = {status.message}
     for type_, news in (
         (ConditionType.PAUSED, ("True",)),
