@@ -142,7 +142,7 @@ def test_problems_are_told_whole_and_in_the_zone_of_the_viewer(visit: Visit) -> 
         assert causes.evaluate_all("all => all.map(each => each.scrollWidth <= each.clientWidth)") == [True, True]
         assert violations(page) == []
         row(page, "server-4").click()
-        for text in ("christmas is frozen", "Not as wanted", "GpuMachine"):
+        for text in ("christmas is frozen", "Not in the desired state", "GpuMachine"):
             expect(page.get_by_role("dialog")).to_contain_text(text)
         page = visit(site.address("machine=default/server-39"), timezone_id="Asia/Tokyo")
         expect(page.get_by_role("dialog")).to_contain_text("until Sat 11:20")

@@ -110,7 +110,7 @@ def test_a_machine_from_down_over_up_to_the_end_of_its_grace(rig: Rig, why: Why)
     rig.wait_phase("Inactive", "ScheduleInactive")
     found = why()
     agrees(rig, found)
-    assert found.headline == f"{rig.namespace}/web is as wanted: down, outside the schedule"
+    assert found.headline == f"{rig.namespace}/web is in the desired state: down, outside the schedule"
     assert (found.up, found.decided_by, decider(found)) == (False, "ScheduleInactive", "WhyPlayed/hours")
     [begins] = found.next
     assert begins.at == datetime.fromisoformat(ends)
@@ -127,7 +127,7 @@ def test_a_machine_from_down_over_up_to_the_end_of_its_grace(rig: Rig, why: Why)
     rig.wait_phase("Active", "MachineReady")
     found = why()
     agrees(rig, found)
-    assert found.headline == f"{rig.namespace}/web is as wanted: up, and its node node-1 is ready"
+    assert found.headline == f"{rig.namespace}/web is in the desired state: up, and its node node-1 is ready"
     assert (found.up, found.due, found.remedies) == (True, (), ())
     assert [entry.what for entry in found.next] == [
         "WhyPlayed/hours ends: the machine is kept for 1 h (gracefulShutdownTimeout), then drained and deleted"
@@ -204,7 +204,8 @@ def test_who_decides_before_the_schedule(rig: Rig, why: Why) -> None:
     agrees(rig, found)
     assert decider(found) == "spec.killSwitch"
     assert found.headline == (
-        f"{rig.namespace}/web is as wanted: down, the kill switch is on; clear it to let the schedule decide again"
+        f"{rig.namespace}/web is in the desired state: down, the kill switch is on; "
+        "clear it to let the schedule decide again"
     )
     assert '{"spec":{"killSwitch":false}}' in commands(found)
     # The schedule's next change would change nothing.
@@ -352,7 +353,7 @@ def test_the_rights_of_a_person_in_one_namespace_are_enough(
     reader = person(control_plane, rig.namespace, tmp_path, "blind", OWN, CAPI)
     found = why(reader)
     assert found.settled is Settled.CANNOT_TELL
-    assert found.headline.startswith(f"cannot tell whether {rig.namespace}/web is as wanted: ")
+    assert found.headline.startswith(f"cannot tell whether {rig.namespace}/web is in the desired state: ")
     assert (found.up, found.schedule.resolved) == (None, None)
     assert f"kubectl auth can-i get whyplayeds.{PROVIDER_GROUP} -n {rig.namespace}" in commands(found)
     assert found.reported is not None
@@ -409,7 +410,7 @@ def test_the_command_connects_by_the_context_and_tells_by_its_exit_code(
     )
     assert (done.returncode, done.stderr) == (0, "")
     answer, details = done.stdout.split("\n\n")
-    assert " ".join(answer.split()) == f"{rig.namespace}/web is as wanted: down, outside the schedule"
+    assert " ".join(answer.split()) == f"{rig.namespace}/web is in the desired state: down, outside the schedule"
     labels = [line.split("  ")[0] for line in details.splitlines() if not line.startswith((" ", "Times are in "))]
     assert labels == ["Wanted", "Decided by", "Schedule", "State"]
     assert "\x1b" not in done.stdout

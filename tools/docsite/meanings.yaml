@@ -1,7 +1,7 @@
 # One sentence for each condition and reason that status_reference.py finds in the controllers.
 
 conditions:
-  Ready: A machine is as wanted, up or down. A schedule gives a verdict.
+  Ready: A machine is in the desired state, up or down. A schedule gives a verdict.
   MachineReady: The Machine exists and its node is ready.
   Scheduled: A machine is wanted. The reason says who decided.
   SpotScheduleResolved: The schedule gives a verdict.
@@ -180,7 +180,7 @@ reasons:
   HostsPaused: A pause, a hold or the stop keeps hosts as they are, and no other host is changing.
   HostsReleased: Members were let go, because `whenRemoved` is `Keep`.
   HostsRemoved: Members that are off the list were disabled.
-  HostsSettled: Every host is as wanted.
+  HostsSettled: Every host is in the desired state.
   ManyHostsRemoved: An edit removes or replaces more than a quarter of the hosts. A Warning.
   MemberEdited: The spec of a member was edited, and differs from the set's.
   KeptForReclaim: The object is deleted, and stays while its reclaims or bookings protect a server that another object names.

@@ -38,8 +38,8 @@ def why(**given: Any) -> None:
     fivespot why -l rack=r1          the machines with these labels, the worst first
     fivespot why --all --watch       all machines, as they change
 
-    Exit codes: 0 as wanted, 1 not (yet) as wanted, 2 unknown, or the arguments are wrong. Of several machines the
-    highest code counts.
+    Exit codes: 0 in the desired state, 1 not (yet) in the desired state, 2 unknown, or the arguments are wrong. Of
+    several machines the highest code counts.
     """
     from fivespot.cli.why.command import why as run
 

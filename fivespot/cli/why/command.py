@@ -66,7 +66,7 @@ def why(
         with progress() as step:
             answers, zone = cluster.run(ask, limit=LIMIT if name else FLEET_LIMIT)
     except ApiError as error:
-        # Exit code 1 would say that a machine is not as wanted.
+        # Exit code 1 would say that a machine is not in the desired state.
         raise ConfigError(str(error)) from error
     if output == "json":
         echo_json(as_json(answers[0]) if query.single else [as_json(answer) for answer in answers])

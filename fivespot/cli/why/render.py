@@ -68,7 +68,7 @@ def render_all(answers: Sequence[Answer], *, width: int, zone: Zone) -> str:
             names = ", ".join(answer.machine.removeprefix(f"{namespace}/") for answer in others)
             lines += wrap(f"Likewise: {names}", page.width, first="  ", indent="    ")
     fine = sum(answer.settled is Settled.AS_WANTED for answer in answers)
-    text = "\n".join([*lines, f"{fine} of {count(len(answers), 'machine')} as wanted\n"])
+    text = "\n".join([*lines, f"{fine} of {count(len(answers), 'machine')} in the desired state\n"])
     return text + zone_note(zone, text)
 
 

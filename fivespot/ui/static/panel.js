@@ -9,8 +9,8 @@ import { duration, relative } from "./time.js";
 
 const LISTED = 20;
 const VERDICTS = {
-  AsWanted: ["up", "As wanted"],
-  NotAsWanted: ["late", "Not as wanted"],
+  AsWanted: ["up", "In the desired state"],
+  NotAsWanted: ["late", "Not in the desired state"],
   CannotTell: ["off", "Cannot tell"],
 };
 const BESIDES = { held: ", and held", warning: ", with a warning" };

@@ -271,7 +271,7 @@ def _summary(evaluated: Evaluated, health: Health, message: str, owned: str) -> 
     snapshot = evaluated.snapshot
     name = f"{snapshot.head.namespace}/{snapshot.head.name}"
     if _in_doubt(evaluated):
-        return f"cannot tell whether {name} is as wanted: {message or _unreadable(snapshot)}"
+        return f"cannot tell whether {name} is in the desired state: {message or _unreadable(snapshot)}"
     name = f"{name} ({owned})" if owned else name
     if health.settled and not health.late:
         return f"{name} {_settled_phrase(evaluated, health)}"
@@ -293,7 +293,7 @@ def _settled_phrase(evaluated: Evaluated, health: Health) -> str:
     if evaluated.holder_key is not None:
         state = f"down, but its server is not back: {evaluated.holder_key} has it"
     if (trouble := next(iter(told_troubles(health)), None)) is None:
-        return f"is {state}" if health.server_in_use else f"is as wanted: {state}"
+        return f"is {state}" if health.server_in_use else f"is in the desired state: {state}"
     # A join that has broken off leaves a doubt, which comes first and does not name the cause.
     missed = health.problem(Code.START_MISSED) if trouble.code is Code.NOT_CONFIRMED else None
     error = missed and read_join_error(missed.message)

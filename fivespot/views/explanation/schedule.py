@@ -95,9 +95,8 @@ async def explain_schedule(
     if schedule.problem(now):
         remedies.append(_remedy(resource, schedule))
     if behind := next((machine for machine in machines or () if not machine.health.as_wanted), None):
-        remedies.append(
-            Remedy("ExplainMachine", f"{behind.key.name} is not as wanted; to see why", f"fivespot why {behind.key}")
-        )
+        problem = f"{behind.key.name} is not in the desired state; to see why"
+        remedies.append(Remedy("ExplainMachine", problem, f"fivespot why {behind.key}"))
     states = {source: state.word for source, state in sources.items()}
     return ScheduleExplanation(schedule, now, _overrides(obj), states, machines, others, tuple(remedies))
 

@@ -92,7 +92,7 @@ def test_why_all_gives_the_answers_of_single_calls_and_the_highest_exit_code(rig
     rig.wait(5)
     assert rig.json("why --all") == [rig.json("why lost"), rig.json("why web")]
     result = rig.run("why --all")
-    assert (result.exit_code, result.output.splitlines()[-1]) == (1, "1 of 2 machines as wanted")
+    assert (result.exit_code, result.output.splitlines()[-1]) == (1, "1 of 2 machines in the desired state")
 
 
 def test_a_deeply_nested_machine_hides_no_other(rig: Rig) -> None:
@@ -101,7 +101,7 @@ def test_a_deeply_nested_machine_hides_no_other(rig: Rig) -> None:
     change = merge_patch({"spec": {"bootstrapSpec": {"spec": {"x": nested}}}})
     deep = rig.do(rig.client.patch(SCHEDULED_MACHINES, Key(rig.namespace, "deep"), change))
     rig.wait(5)
-    assert rig.run("why --all").output.splitlines()[-1] == "1 of 2 machines as wanted"
+    assert rig.run("why --all").output.splitlines()[-1] == "1 of 2 machines in the desired state"
     for line in ("why deep", "tree", f"doctor -n {rig.namespace}"):
         assert "must not be nested" in " ".join(rig.run(line).output.split()), line
     rig.do(rig.client.delete(SCHEDULED_MACHINES, deep.key, uid=deep.head.uid))
