@@ -39,6 +39,7 @@ paging.md: operate/monitoring.md
 performance.md: reference/performance.md
 prometheusschedule.md: schedules/prometheusschedule.md
 provider-sdk.md: develop/provider-sdk.md
+reference/renames-and-restores.md: reference/servers.md
 reliability.md: reference/reliability.md
 report.md: reference/report.md
 runbooks.md: operate/runbooks.md

@@ -105,7 +105,7 @@ def test_the_report_has_a_lost_night_and_a_late_morning(lab, tmp_path, monkeypat
     lab.until(10, "06:00")
     lab.run("hold lab-3 --until 07:12")
     lab.until(13, "12:00")
-    lab.replay("reference/report.md", "Read the month")
+    lab.replay("reference/report.md", "Example")
     lab.run("report --png month.png")
     picture = (tmp_path / "month.png").read_bytes()
     if is_updating():
