@@ -176,7 +176,7 @@ def uninstall(reader, user):
     [clean_up] = blocks_run_by(reader.page, "tests/e2e/test_real_guide.py")
     for host in user.cluster.hosts[:-1]:
         host.run("fivespot-host status")
-        host.run(clean_up.steps[0].script.replace("sudo ", ""))
+        host.run(clean_up.steps[0].script)
         assert host.run("ctr -n k8s.io images ls -q; find /etc /usr/local /var/lib -name 'fivespot*'") == ""
 
     # The test's cluster was installed from these manifests, which the chart of a release repeats.
