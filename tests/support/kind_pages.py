@@ -8,7 +8,7 @@ from pathlib import Path
 
 import yaml
 
-from .schedule_kinds import COMPOSITE, MIRROR, PROMETHEUS, Json
+from .schedule_kinds import COMPOSITE, MIRROR, Json
 
 DOCS = Path(__file__).resolve().parents[2] / "docs"
 COMBINING = ("ManualSchedule", COMPOSITE, MIRROR)
@@ -30,11 +30,3 @@ def tables(kind: str, first_column: str) -> Iterator[tuple[list[Json], list[list
         blocks = re.findall(r"^```yaml\n(.*?)^```$", text[: table.start()], re.MULTILINE | re.DOTALL)
         rows = [[cell.strip(" `") for cell in row.strip("|").split("|")] for row in table[1].splitlines()]
         yield [document for block in blocks for document in yaml.safe_load_all(block)], rows
-
-
-def mistakes() -> Iterator[tuple[str, Json, str]]:
-    """Yield kind, spec and message of each mistake that is said to be refused when it is applied."""
-    for kind in (COMPOSITE, MIRROR, PROMETHEUS):
-        [(_, rows)] = tables(kind, "You write")
-        for written, message in rows:
-            yield kind, yaml.safe_load(written), message

@@ -8,8 +8,8 @@ import pytest
 
 from controlplane import Api, ApiError
 from support import make_namespace
-from support.kind_pages import mistakes
 from support.machines import reference
+from support.refused_specs import MISTAKES
 from support.rig import Rig
 from support.schedule_kinds import COMPOSITE, MANUAL, body, composite, grant, mirror, switch, wait_state
 
@@ -40,7 +40,7 @@ def test_a_machine_follows_a_composite_of_a_granted_mirror_and_a_foreign_kind(ri
 
 
 @pytest.mark.contract("C10")
-def test_the_mistakes_on_the_pages_are_refused_with_the_stated_messages(api: Api, namespace: str) -> None:
-    for kind, spec, message in mistakes():
+def test_common_mistakes_are_refused_with_their_remedies(api: Api, namespace: str) -> None:
+    for kind, spec, message in MISTAKES:
         with pytest.raises(ApiError, match=re.escape(message)):
             api.create(body(kind, f"{namespace}/wrong", spec), dry_run=True)

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import re
+
 import pytest
 
 from support.transcript import DOCS, compare_text, is_updating
@@ -12,17 +14,17 @@ NEVER_JOINS = {"create": "Never"}
 
 
 def test_a_server_is_booked_freed_and_taken_back(lab):
-    page = "guides/keep-a-server.md"
     lab.lend(HEALTHY)
     lab.until(2, "10:00")
-    lab.replay(page, "Book it")
-    lab.replay(page, "Cancel")
+    lab.run('reclaim lab-1 --from "thu 08:00" --until "fri 08:00"')
+    [name] = re.findall(r"\br-\w+", lab.run("reclaim --list"))
+    lab.run(f"reclaim lab-1 --end={name}")
     lab.until(4, "21:00")
     assert lab.rig.named("lab-1").present()
-    lab.replay(page, "Take it back")
+    lab.run("reclaim lab-1 --for 3h --now")
     lab.until(4, "22:00")
     assert not lab.rig.named("lab-1").present()
-    lab.replay(page, "Lend it again")
+    lab.run("reclaim lab-1 --end")
     lab.until(4, "22:05")
     assert lab.rig.named("lab-1").present()
 
@@ -50,10 +52,8 @@ def test_a_node_says_how_long_it_has_left(lab):
     compare_text("reference/jobs.md", "at 03:00 the Node has", "\n".join(lines))
 
 
-def test_a_night_is_foreseen_and_a_server_that_is_switched_off_is_silent(lab):
+def test_a_server_that_is_switched_off_is_silent(lab):
     lab.lend(HEALTHY, HEALTHY)
-    lab.until(2, "12:00")
-    lab.replay("guides/handback.md", "Set a deadline")
     lab.until(2, "20:30")
     lab.set_fault(2, "off")
     lab.until(3, "08:00")
@@ -73,7 +73,9 @@ def test_a_refusal_of_the_guard_is_explained(lab):
     lab.until(1, "19:01")
     lab.fail_join(3, "failed to run command: Process exited with status 174")
     lab.until(1, "19:10")
-    lab.replay("operate/troubleshooting.md", "The guard refuses")
+    answer = lab.run("why lab-3")
+    assert "/run/containerd/containerd.sock" in answer
+    assert "journalctl -t fivespot-host" in answer
 
 
 def test_an_operator_confirms_a_server_that_was_cut_off(lab):

@@ -17,7 +17,8 @@ import pytest
 from fivespot.api import InvalidObject, validate
 from fivespot.providers.registry import shipped_provider
 from fivespot.runtime import ConfigError
-from support.kind_pages import mistakes, tables
+from support.kind_pages import tables
+from support.refused_specs import MISTAKES
 from support.schedule_kinds import (
     COMPOSITE,
     HOURS,
@@ -295,7 +296,7 @@ def test_the_values_on_the_page_give_the_stated_verdicts(tmp_path: Path) -> None
     assert changes(timeline(tmp_path, [busy(**example["spec"])], *values)).split() == ["off", *stated]
 
 
-def test_the_mistakes_on_the_pages_get_the_stated_messages() -> None:
-    for kind, spec, message in mistakes():
+def test_common_mistakes_get_their_remedies() -> None:
+    for kind, spec, message in MISTAKES:
         with pytest.raises(InvalidObject, match=re.escape(message)):
             validate(shipped_provider(kind).model, spec)
