@@ -120,8 +120,8 @@ def write_inventory(user, page, count):
     ports = [host.ssh_port for host in user.cluster.hosts[:2]]
     rows = [f"{header};infrastructure.port:int"]
     for n in range(1, count + 1):
-        address, port = ("127.0.0.1", ports[n - 1]) if n <= len(ports) else (f"127.0.1.{n}", ports[0])
-        rows.append(f"host-{n};SN-{4710 + n};r1;{address};user{n}@example.com;{port}")
+        port = ports[n - 1] if n <= len(ports) else 1000 + n
+        rows.append(f"host-{n};SN-{4710 + n};r1;127.0.0.1;user{n}@example.com;{port}")
     (user.home / "servers.csv").write_text("\n".join(rows))
 
 
@@ -147,6 +147,7 @@ def add_forty(reader, user, training):
     assert_all_back(user)
     assert "succeeded" not in user.api.get("batch/v1", "Job", "render", TEAM)["status"], "one hour is too short for it"
     user.wait_until_closed()
+    user.run("kubectl wait sms/lab --for=condition=Ready")
 
 
 def operate(reader, user, training):
