@@ -11,8 +11,8 @@ from typing import Any
 import msgspec
 
 from fivespot.api import names
-from fivespot.contract.history_update import Facts, advance
 from fivespot.controllers.scheduledmachine.decide.children import build_embedded, build_machine
+from fivespot.history.update import Facts, advance
 
 CREATED = "2026-01-01T00:00:00Z"
 NAMESPACES = 50

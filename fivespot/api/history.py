@@ -1,4 +1,4 @@
-"""The schema of ``status.history``; ``fivespot.contract.history`` computes and reads it."""
+"""The schema of ``status.history``; ``fivespot.history`` computes and reads it."""
 
 from __future__ import annotations
 

@@ -14,9 +14,9 @@ from typing import Annotated, Any, Final
 
 import msgspec
 
-from fivespot.contract.history import read_history
-from fivespot.contract.history_detail import MONTHS
-from fivespot.contract.history_outcomes import Totals
+from fivespot.history.detail import MONTHS
+from fivespot.history.outcomes import Totals
+from fivespot.history.record import read_history
 from fivespot.runtime.objects import Object
 
 _ENTRIES: Final = 400

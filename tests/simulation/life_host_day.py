@@ -12,7 +12,7 @@ from dataclasses import replace
 from functools import partial
 from random import Random
 
-from fivespot.contract.history import read_history
+from fivespot.history.record import read_history
 from fivespot.lending.health import health_of
 from fivespot.lending.status import Status
 from fivespot.testing.system import EmbeddedSystem

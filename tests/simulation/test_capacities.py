@@ -12,10 +12,10 @@ import pytest
 
 from fivespot.api import names, scheduledmachine
 from fivespot.api.scheduledcapacity import SCHEDULED_CAPACITIES
-from fivespot.contract.history import read_history
-from fivespot.contract.replica_time import read_replica_time
 from fivespot.controllers.scheduledcapacity import build
 from fivespot.controllers.scheduledmachine import Restrictions
+from fivespot.history.record import read_history
+from fivespot.history.replica_time import read_replica_time
 from fivespot.lending.health import health_of
 from fivespot.lending.kinds import SCHEDULED_MACHINES
 from fivespot.lending.status import Status

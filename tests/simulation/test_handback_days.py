@@ -6,9 +6,9 @@ from datetime import timedelta
 
 import pytest
 
-from fivespot.contract import history
 from fivespot.contract.handback import Handback
 from fivespot.controllers.scheduledmachine.decide import late
+from fivespot.history.record import History
 from fivespot.lending import deadline
 from support.sweeps import one_then_long
 
@@ -42,7 +42,7 @@ def shifted(method, seconds):
     return Handback, method, lambda *arguments: right(*arguments) + timedelta(seconds=seconds)
 
 
-def counted_twice(stored, more, *when, right=history.History.count):
+def counted_twice(stored, more, *when, right=History.count):
     right(stored, more.plus(more), *when)
 
 
@@ -53,7 +53,7 @@ MUTANTS = {
     "cuts early": ("drains", 12, shifted("cut_off", -60)),
     "comes back": ("creations", 3, (deadline, "_went_early", lambda *_: False)),
     "stays silent": ("lateness", 12, (late, "_with_overdue", lambda s, plan, found: found)),
-    "counts twice": ("totals", 12, (history.History, "count", counted_twice)),
+    "counts twice": ("totals", 12, (History, "count", counted_twice)),
 }
 
 

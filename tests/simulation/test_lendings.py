@@ -9,9 +9,9 @@ from datetime import datetime
 import pytest
 
 from fivespot.api import names
-from fivespot.contract.history import read_history
-from fivespot.contract.history_outcomes import Totals
 from fivespot.contract.reclaim import ANNOTATION_EMERGENCY, ANNOTATION_RECLAIM
+from fivespot.history.outcomes import Totals
+from fivespot.history.record import read_history
 from fivespot.runtime import Key, NotFoundError, Resource, find_condition, merge_patch
 from fivespot.testing.cluster import EmbeddedCluster
 from fivespot.testing.clusterapi.core import CLUSTERS, MACHINES

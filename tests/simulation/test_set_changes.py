@@ -10,9 +10,9 @@ from fivespot.api import names
 from fivespot.cli.cluster.session import Session
 from fivespot.cli.report.records import read_records
 from fivespot.cli.report.rows import build_report
-from fivespot.contract.history_outcomes import Totals
 from fivespot.contract.reclaim import ANNOTATION_EMERGENCY, ANNOTATION_RECLAIM, Reclaim
 from fivespot.controllers.scheduledmachineset import SETS
+from fivespot.history.outcomes import Totals
 from fivespot.lending.bookings import new_reclaim
 from fivespot.runtime import Key, find_condition, merge_patch
 from fivespot.runtime.objects import Selector

@@ -9,8 +9,8 @@ from datetime import UTC, datetime, timedelta
 from typing import Any
 
 from fivespot.api import names
-from fivespot.contract.history import read_history
 from fivespot.controllers.scheduledmachine import MachineSettings, Restrictions
+from fivespot.history.record import read_history
 from fivespot.lending.status import Status
 from fivespot.testing.cluster import EmbeddedCluster
 from fivespot.testing.clusterapi import KindFamily, SimulatedHosts

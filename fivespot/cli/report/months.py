@@ -9,11 +9,11 @@ from functools import reduce
 from typing import Final, NamedTuple, Self
 
 from fivespot.cli.zones import start_of
-from fivespot.contract.history import History
-from fivespot.contract.history_detail import read_detail
-from fivespot.contract.history_outcomes import Lent, Return, Start, Totals
-from fivespot.contract.history_windows import Span, read_windows
 from fivespot.contract.late import READY_TIMEOUT
+from fivespot.history.detail import read_detail
+from fivespot.history.outcomes import Lent, Return, Start, Totals
+from fivespot.history.record import History
+from fivespot.history.windows import Span, read_windows
 from fivespot.schedule import Zone
 
 _LONGEST: Final = timedelta(days=3660)

@@ -12,8 +12,8 @@ from enum import IntEnum
 from typing import Final, NamedTuple
 
 from fivespot.cli.zones import local
-from fivespot.contract.history_outcomes import Lent, Return, Start, Stay
-from fivespot.contract.history_windows import Span
+from fivespot.history.outcomes import Lent, Return, Start, Stay
+from fivespot.history.windows import Span
 
 from .months import late_start_at
 from .rows import Report, Row

@@ -12,8 +12,8 @@ from fivespot.cli.cluster.session import Session
 from fivespot.cli.cluster.targets import read_target
 from fivespot.cli.console import warn
 from fivespot.contract import clean
-from fivespot.contract.history import History, read_history
-from fivespot.contract.replica_time import ReplicaTime, read_replica_time
+from fivespot.history.record import History, read_history
+from fivespot.history.replica_time import ReplicaTime, read_replica_time
 from fivespot.lending.kinds import MACHINES, OPTIONAL, Children, LendableKind
 from fivespot.lending.ledger import Account, read_ledger
 from fivespot.lending.owners import Owners, owners_of

@@ -10,9 +10,9 @@ from datetime import datetime, timedelta
 from functools import reduce
 from typing import Final
 
-from fivespot.contract.history import History
-from fivespot.contract.history_outcomes import Return, Start, Totals
-from fivespot.contract.history_windows import Span
+from fivespot.history.outcomes import Return, Start, Totals
+from fivespot.history.record import History
+from fivespot.history.windows import Span
 from fivespot.lending.kinds import Children
 from fivespot.schedule import Zone, load_zone
 from fivespot.views.wording import natural

@@ -12,9 +12,9 @@ import msgspec
 
 from fivespot.api import Reason, names
 from fivespot.contract import clean
-from fivespot.contract.history import Period, read_history
-from fivespot.contract.history_windows import REPORT_PATIENCE, Windows, read_windows
 from fivespot.contract.reclaim import Reclaim, read_reclaims
+from fivespot.history.record import Period, read_history
+from fivespot.history.windows import REPORT_PATIENCE, Windows, read_windows
 from fivespot.lending.bookings import MAX_RECLAIMS
 from fivespot.lending.child_kinds import KUBEADM_CONFIG
 from fivespot.lending.health import Health, health_of, with_missed_booking

@@ -7,11 +7,11 @@ from typing import Any
 from msgspec.structs import replace
 
 from fivespot.api.names import CapacityReason
-from fivespot.contract.history import Period, read_history
-from fivespot.contract.history_update import Facts, advance
-from fivespot.contract.history_windows import announced_change, lacks_announcement
 from fivespot.contract.late import NODE_LOST, NOT_READY_IN_TIME
-from fivespot.contract.replica_time import advance_replica_time, read_replica_time
+from fivespot.history.record import Period, read_history
+from fivespot.history.replica_time import advance_replica_time, read_replica_time
+from fivespot.history.update import Facts, advance
+from fivespot.history.windows import announced_change, lacks_announcement
 
 from .decide import Plan, Snapshot
 from .target import Target

@@ -11,8 +11,8 @@ from fivespot.api.names import CapacityCondition, CapacityReason
 from fivespot.api.scheduledcapacity import CapacityHandback
 from fivespot.contract import Resolved, late
 from fivespot.contract.handback import announced_close
-from fivespot.contract.history import read_history
 from fivespot.contract.provider import strict_instant
+from fivespot.history.record import read_history
 from fivespot.runtime import find_condition
 
 from .decide import Plan, Snapshot

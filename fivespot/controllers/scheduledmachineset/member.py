@@ -10,9 +10,9 @@ import msgspec
 
 from fivespot.api import ConditionType, Phase, Reason, names
 from fivespot.contract import clean
-from fivespot.contract.history import read_history
 from fivespot.contract.late import READY_TIMEOUT
 from fivespot.contract.reclaim import Reclaim
+from fivespot.history.record import read_history
 from fivespot.lending.control_inputs import STOPS, OwnControls, Switches, read_own_controls, read_switches, ruling_at
 from fivespot.lending.controls import Want
 from fivespot.lending.former_names import standing_reclaims

@@ -7,8 +7,8 @@ from typing import Final
 
 import msgspec
 
-from fivespot.contract.history import read_history
-from fivespot.contract.history_detail import read_detail
+from fivespot.history.detail import read_detail
+from fivespot.history.record import read_history
 from fivespot.lending.deadline import Deadline
 from fivespot.lending.health import NOT_KEPT_FROM_OWNER, Announced, Awaited, Health, unreported_lateness
 from fivespot.lending.problems import Code

@@ -7,10 +7,10 @@ from typing import Final
 
 import msgspec
 
-from fivespot.contract.history import History, Period, read_history
-from fivespot.contract.history_detail import read_detail
-from fivespot.contract.history_outcomes import Lent
-from fivespot.contract.history_windows import read_windows
+from fivespot.history.detail import read_detail
+from fivespot.history.outcomes import Lent
+from fivespot.history.record import History, Period, read_history
+from fivespot.history.windows import read_windows
 
 NO_PAST: Final = msgspec.Raw(b"null")
 

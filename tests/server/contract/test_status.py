@@ -8,7 +8,7 @@ from typing import Any
 import pytest
 
 from controlplane import ControlPlane
-from fivespot.contract.history import read_history
+from fivespot.history.record import read_history
 from support import eventually
 from support.machines import MACHINE
 from support.measurements import STATUS, assert_writes, written

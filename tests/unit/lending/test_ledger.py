@@ -5,7 +5,7 @@ from itertools import product
 
 import pytest
 
-from fivespot.contract.history_detail import MONTHS
+from fivespot.history.detail import MONTHS
 from fivespot.lending.ledger import Account, Ledger, read_ledger
 
 pytestmark = pytest.mark.contract("D11")

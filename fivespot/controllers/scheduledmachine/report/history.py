@@ -8,10 +8,10 @@ from datetime import datetime
 from typing import TYPE_CHECKING, Any, Final
 
 from fivespot.api import Reason
-from fivespot.contract.history import read_history
-from fivespot.contract.history_update import Facts, added, advance
-from fivespot.contract.history_windows import announced_change, lacks_announcement, read_windows
 from fivespot.contract.late import late_reason
+from fivespot.history.record import read_history
+from fivespot.history.update import Facts, added, advance
+from fivespot.history.windows import announced_change, lacks_announcement, read_windows
 from fivespot.lending.controls import Want
 from fivespot.lending.deadline import SLACK
 from fivespot.lending.host import left_in_doubt

@@ -16,8 +16,8 @@ from typing import Final, NamedTuple
 
 from fivespot.api import ConditionType, Reason
 from fivespot.contract.handback import announced_close
-from fivespot.contract.history import Period, read_history
-from fivespot.contract.history_windows import read_windows
+from fivespot.history.record import Period, read_history
+from fivespot.history.windows import read_windows
 from fivespot.lending.controls import Want
 from fivespot.lending.problems import Code, Problem, problems_of
 from fivespot.lending.status import Status

@@ -12,8 +12,8 @@ from fivespot.cli.report.nights import Night, Outcome, dates, nights
 from fivespot.cli.report.png import draw
 from fivespot.cli.report.records import Record
 from fivespot.cli.report.rows import build_report
-from fivespot.contract.history import read_history
-from fivespot.contract.history_update import Facts, advance
+from fivespot.history.record import read_history
+from fivespot.history.update import Facts, advance
 from fivespot.lending.kinds import MACHINES
 from fivespot.schedule import load_zone
 

@@ -13,8 +13,8 @@ from fivespot.cli.report.formats import as_csv, as_json, as_text
 from fivespot.cli.report.png import draw
 from fivespot.cli.report.records import Record
 from fivespot.cli.report.rows import build_report
-from fivespot.contract.history import read_history
-from fivespot.contract.replica_time import advance_replica_time, read_replica_time
+from fivespot.history.record import read_history
+from fivespot.history.replica_time import advance_replica_time, read_replica_time
 from fivespot.lending.kinds import CAPACITIES, MACHINES
 from fivespot.providers.registry import shipped_resource
 from simulation.fleet import SWITCHES

@@ -7,7 +7,7 @@ from contextlib import asynccontextmanager
 import pytest
 
 from fivespot.api import names
-from fivespot.contract.history import read_history
+from fivespot.history.record import read_history
 from fivespot.lending.join_errors import UNREACHABLE
 from fivespot.testing.clusterapi.workload import set_node_ready
 from support.messages import OWNER, lent_with_messages

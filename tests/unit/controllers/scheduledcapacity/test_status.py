@@ -5,14 +5,14 @@ from datetime import timedelta
 import pytest
 
 from fivespot.contract import Resolved
-from fivespot.contract.history import read_history
-from fivespot.contract.replica_time import read_replica_time
 from fivespot.controllers.scheduledcapacity.decide import decide
 from fivespot.controllers.scheduledcapacity.status import build_status, status_events
 from fivespot.controllers.scheduledcapacity.target import (
     Declarer,
 )
 from fivespot.controllers.scheduledcapacity.timeliness import timeliness
+from fivespot.history.record import read_history
+from fivespot.history.replica_time import read_replica_time
 from fivespot.lending.status import Status
 from unit.controllers.scheduledcapacity.build import (
     DOWN,

@@ -7,11 +7,11 @@ from datetime import timedelta
 import pytest
 
 from fivespot.api import names
-from fivespot.contract.history import read_history
 from fivespot.contract.reclaim import Emergency
 from fivespot.forecast.forecast import Period
 from fivespot.forecast.lending import Window, foresee
 from fivespot.forecast.situation import situation_of
+from fivespot.history.record import read_history
 from fivespot.lending.bookings import new_reclaim
 from fivespot.lending.pause import Pause
 from fivespot.testing.clusterapi import SIMULATED

@@ -4,9 +4,9 @@ import asyncio
 
 import pytest
 
-from fivespot.contract.history import read_history
 from fivespot.controllers.workload.contents import SECRETS
 from fivespot.controllers.workload.nodes import NODES
+from fivespot.history.record import read_history
 from fivespot.runtime import Key, merge_patch
 from fivespot.testing.clusterapi.core import MACHINES
 from fivespot.testing.clusterapi.workload import set_node_ready

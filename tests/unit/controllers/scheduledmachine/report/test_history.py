@@ -7,13 +7,13 @@ import re
 
 import pytest
 
-from fivespot.contract.history import read_history
-from fivespot.contract.history_outcomes import Totals
 from fivespot.controllers.scheduledmachine.decide.decision import decide
 from fivespot.controllers.scheduledmachine.decide.late import Timeliness
 from fivespot.controllers.scheduledmachine.decide.plan import DeleteMachine
 from fivespot.controllers.scheduledmachine.observe.record import Record
 from fivespot.controllers.scheduledmachine.report.history import HistoryCounters, with_history
+from fivespot.history.outcomes import Totals
+from fivespot.history.record import read_history
 from fivespot.lending.kinds import SCHEDULED_MACHINES
 from fivespot.runtime import Metrics
 from fivespot.runtime.objects import replace

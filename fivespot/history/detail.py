@@ -16,7 +16,7 @@ from typing import Annotated, Final, TypeVar
 
 import msgspec
 
-from .history_outcomes import MARKS, SILENT, Lent, Mark, Return, Start, Stay, Totals
+from .outcomes import MARKS, SILENT, Lent, Mark, Return, Start, Stay, Totals
 
 MONTHS: Final = 13
 

@@ -5,7 +5,7 @@ return. Take a server that is wanted at 19:00, is ready at 19:04, loses its node
 06:58, two minutes before the deadline. Its start is on time, its stay is interrupted, and its return is on time.
 
 A further outcome needs a member of its enum, a row in :data:`MARKS`, a field at the end of :class:`Totals`, and its
-evidence in ``history.Period``. It is then stored, counted in any time zone, and kept for the former hosts of a set.
+evidence in ``record.Period``. It is then stored, counted in any time zone, and kept for the former hosts of a set.
 """
 
 from __future__ import annotations

@@ -18,11 +18,11 @@ from typing import Annotated, Final, NamedTuple, TypeAlias
 
 import msgspec
 
+from fivespot.contract import Resolution, Resolved
 from fivespot.runtime.objects import parse_rfc3339
 
-from .history_detail import MONTHS, is_near_turn, seconds_by_month, with_month, words_of_month
-from .history_outcomes import Totals
-from .resolution import Resolution, Resolved
+from .detail import MONTHS, is_near_turn, seconds_by_month, with_month, words_of_month
+from .outcomes import Totals
 
 REPORT_PATIENCE: Final = timedelta(minutes=10)
 """A manager that runs reports sooner, although a change that was put off may take five minutes to be stored (A3.2)."""

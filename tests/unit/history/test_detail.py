@@ -5,8 +5,8 @@ from datetime import UTC, datetime, timedelta
 import msgspec
 import pytest
 
-from fivespot.contract.history_detail import Detail, read_detail
-from fivespot.contract.history_outcomes import Lent, Return, Start, Stay, Totals
+from fivespot.history.detail import Detail, read_detail
+from fivespot.history.outcomes import Lent, Return, Start, Stay, Totals
 
 pytestmark = pytest.mark.contract("B14.6")
 

@@ -5,8 +5,8 @@ from datetime import UTC, datetime, timedelta
 
 import pytest
 
-from fivespot.contract.history import read_history
-from fivespot.contract.history_update import Facts, advance
+from fivespot.history.record import read_history
+from fivespot.history.update import Facts, advance
 
 pytestmark = pytest.mark.contract("B14.12", "B14.13")
 

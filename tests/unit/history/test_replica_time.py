@@ -4,7 +4,7 @@ from datetime import UTC, datetime, timedelta
 
 import pytest
 
-from fivespot.contract.replica_time import advance_replica_time, read_replica_time
+from fivespot.history.replica_time import advance_replica_time, read_replica_time
 
 pytestmark = pytest.mark.contract("E11")
 

@@ -15,8 +15,9 @@ from typing import Any, Final
 
 import msgspec
 
-from .history import History, Period, read_history
-from .history_detail import (
+from fivespot.contract.late import HANDBACK_OVERDUE, HELD_PAST_CLOSE, NODE_LOST, NOT_READY_IN_TIME, READY_TIMEOUT
+
+from .detail import (
     START_SECONDS,
     TEARDOWN_SECONDS,
     Detail,
@@ -25,9 +26,9 @@ from .history_detail import (
     seconds_by_month,
     words_of_month,
 )
-from .history_outcomes import Return, Totals
-from .history_windows import Windows, read_windows
-from .late import HANDBACK_OVERDUE, HELD_PAST_CLOSE, NODE_LOST, NOT_READY_IN_TIME, READY_TIMEOUT
+from .outcomes import Return, Totals
+from .record import History, Period, read_history
+from .windows import Windows, read_windows
 
 _SECOND: Final = timedelta(seconds=1)
 _COUNTERS: Final = Totals._fields.index("longest_start")

@@ -10,10 +10,10 @@ from functools import reduce
 
 import pytest
 
-from fivespot.contract.history import PERIODS, Period, read_history
-from fivespot.contract.history_detail import MONTHS, read_detail
-from fivespot.contract.history_outcomes import Return, Start, Stay, Totals
-from fivespot.contract.history_update import Facts, added, advance
+from fivespot.history.detail import MONTHS, read_detail
+from fivespot.history.outcomes import Return, Start, Stay, Totals
+from fivespot.history.record import PERIODS, Period, read_history
+from fivespot.history.update import Facts, added, advance
 
 START = datetime(2027, 1, 31, 22, tzinfo=UTC)
 STATES = {

@@ -1,7 +1,7 @@
 """The record in ``status.history``: the last periods and monthly totals of something that is lent (contract B14). Pure.
 
-This module has the stored form, and judges a period by its evidence. ``history_update`` gathers that evidence, and
-``history_outcomes`` says what the outcomes mean. Time that is still running is added by the reader.
+This module has the stored form, and judges a period by its evidence. ``update.py`` gathers that evidence, and
+``outcomes.py`` says what the outcomes mean. Time that is still running is added by the reader.
 
 Periods and months are lines of text: as objects they would take three times the space, in etcd and in every cache.
 """
@@ -14,7 +14,7 @@ from typing import Annotated, Any, Final, TypeAlias
 
 import msgspec
 
-from .history_detail import (
+from .detail import (
     MONTHS,
     month_of,
     offset,
@@ -24,8 +24,8 @@ from .history_detail import (
     with_month,
     words_of_month,
 )
-from .history_outcomes import Lent, Return, Start, Stay, Totals
-from .history_windows import read_windows
+from .outcomes import Lent, Return, Start, Stay, Totals
+from .windows import read_windows
 
 PERIODS: Final = 14
 _PERIODS_BYTES: Final = 720

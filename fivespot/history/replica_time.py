@@ -10,7 +10,7 @@ from typing import Annotated, Any, Final
 
 import msgspec
 
-from .history_detail import MONTHS, seconds_by_month
+from .detail import MONTHS, seconds_by_month
 
 _LARGEST: Final = 10**15 - 1
 _MONTH: Final = r"[0-9]{4}-(?:0[1-9]|1[0-2]) [0-9]{1,15}\n"
