@@ -37,22 +37,22 @@ class MachineEvaluation(msgspec.Struct, frozen=True):
 async def evaluate(
     inputs: Inputs,
     lookup: LiveLookup,
-    observed: Callable[[], Snapshot],
+    observe: Callable[[], Snapshot],
     *,
     answers: Answers,
-    judge: Callable[[Snapshot], Plan] = decide,
+    make_plan: Callable[[Snapshot], Plan] = decide,
 ) -> MachineEvaluation:
     """Observe and decide until the plan has no open question, or one that cannot be answered.
 
-    :param observed: takes a snapshot of the current world.
+    :param observe: takes a snapshot of the current world.
     :param answers: the answers to live requests of this run so far.
-    :param judge: decides, with what the caller remembers between runs.
+    :param make_plan: decides. The controller also applies its limits here, which it remembers between runs.
     """
     for _ in range(ROUNDS):
-        snapshot = with_answers(observed(), answers)
+        snapshot = with_answers(observe(), answers)
         if await inputs.complete():
             continue
-        plan = judge(snapshot)
+        plan = make_plan(snapshot)
         if plan.ask is None:
             return MachineEvaluation(snapshot, plan)
         machines = machine_resource(inputs, snapshot.world.capi.version)

@@ -1,4 +1,4 @@
-"""One run of the ScheduledMachine controller: observe, decide, act and report."""
+"""One run of the ScheduledMachine controller: observe, decide, limit, act and report."""
 
 from __future__ import annotations
 
@@ -81,6 +81,14 @@ class MachineReconciler:
         self._housekeeper = Housekeeper(context, informers, timings, restrictions)
 
     async def reconcile(self, key: Key) -> Result:
+        """Run once for a ScheduledMachine, or for one of the keys that stand for background work.
+
+        1. *Observe.* The caches give a snapshot. The schedule's ``status.active`` enters it as ``Snapshot.verdict``.
+        2. *Decide.* The pure function ``decide`` makes a plan from the snapshot.
+        3. *Limit.* The administrator's limits may hold the plan's creation or deletion back.
+        4. *Act.* The steps of the plan are sent. If they clear the way for more, another round begins at 1.
+        5. *Report.* The status and the events tell how the run ended, also after an error.
+        """
         if key == HOUSEKEEPING:
             return await self._housekeeper.run()
         if key in LANES:
@@ -97,21 +105,63 @@ class MachineReconciler:
         try:
             run = await self._claim(run)
             while not run.over:
-                run = await self._observe_and_decide(run)
+                run = await self._observe_decide_and_limit(run)
                 run = await self._actor.act(run)
         except NotFoundError:
             run = replace(run, gone=True)
         except Exception as error:
             # Every error has to be reported, and the key retried.
             run = replace(run, error=error)
-        next_step, seen = None, run.snapshot
-        if seen is not None and (
-            (seen.spec.handback is not None and seen.spec.handback.announce)
-            or (seen.world.machine is not None and names.LABEL_UNTIL in seen.world.machine.head.labels)
-            or (seen.world.machine is not None and seen.world.machine.guarded)
-        ):
-            # Ahead of the report, which raises the error of a run: the countdown goes on although runs fail.
-            next_step = self._announcer.schedule(run)
+        return await self._report(run, begun)
+
+    async def _observe_decide_and_limit(self, run: Run) -> Run:
+        """Make the plan of one round; a later round keeps the answers and the events of the one before.
+
+        A plan may ask for something that the caches lack. ``evaluate`` then fetches it and repeats all three steps.
+        """
+        obj, record, before = run.obj, run.record, run.snapshot
+        if run.rounds == _ROUNDS:
+            raise StaleReadError(f"{obj.key}: the objects kept changing while they were read")
+        stored = before.stored if before is not None and before.head is obj.head else status_to_decide_by(obj, record)
+        remembered = Answers(searched=record.nothing_left, last_read=record.complaint)
+        found = await evaluate(
+            self._informers,
+            self._lookup,
+            observe=partial(self._observe, run, stored),
+            make_plan=partial(self._decide_and_limit, record),
+            answers=replace(run.decided[0].answers, found=()) if run.rounds else remembered,
+        )
+        plan, why = found.plan, found.unanswered
+        answers = found.snapshot.answers
+        record.nothing_left |= answers.nothing_left
+        record.complaint = None if answers.complaint is None else answers.last_read
+        record.lent = _is_lent(found.snapshot, plan)
+        if obj.head.deleting and DropFinalizer in map(type, plan.steps):
+            self._snapshots.pass_on_doubts(obj.key, found.snapshot)
+        if run.rounds:
+            plan = replace(plan, events=(*run.decided[1].events, *plan.events))
+        error = None if why is None else why.error or StaleReadError(why.why)
+        return Run(
+            obj=obj,
+            record=record,
+            fresh=run.fresh,
+            rounds=run.rounds + 1,
+            snapshot=found.snapshot,
+            plan=plan,
+            error=error,
+        )
+
+    def _observe(self, run: Run, stored: StoredStatus) -> Snapshot:
+        return self._limits.constrain(run.record, self._snapshots.take(run.obj, run.record, stored, fresh=run.fresh))
+
+    def _decide_and_limit(self, record: Record, snapshot: Snapshot) -> Plan:
+        plan = decide(snapshot)
+        return self._limits.enforce(record, snapshot, plan)
+
+    async def _report(self, run: Run, begun: float) -> Result:
+        """Write the status and the events, and return when to run again."""
+        # Ahead of the report, which raises the error of a run: the countdown goes on although runs fail.
+        next_step = self._announcer.schedule(run) if _needs_announcer(run.snapshot) else None
         result = await self._reporter.report(run, begun)
         if next_step is not None:
             result = sooner(result, next_step)
@@ -164,6 +214,7 @@ class MachineReconciler:
         snapshot = self._observe(run, status_to_decide_by(run.obj, run.record))
         if not needs_finalizer(snapshot):
             return run
+        # This plan is needed only if the finalizer cannot be added.
         run = replace(run, snapshot=snapshot, plan=decide(snapshot))
         try:
             obj = await ensure_finalizer(self._context.client, SCHEDULED_MACHINES, run.obj, names.FINALIZER)
@@ -178,48 +229,21 @@ class MachineReconciler:
         """Take a Machine back although the finalizer cannot be added: only creations need it."""
         snapshot, plan = run.decided
         if snapshot.machine is not None and plan.want.down and plan.steps:
-            run = await self._actor.act(replace(run, plan=self._limits.judge(run.record, snapshot)))
+            run = await self._actor.act(replace(run, plan=self._decide_and_limit(run.record, snapshot)))
             if run.error is not None or run.results.refused is not None:
                 return run
             run = replace(run, plan=replace(run.decided[1], steps=()))
         return replace(run, error=error)
 
-    def _observe(self, run: Run, stored: StoredStatus) -> Snapshot:
-        return self._limits.constrain(run.record, self._snapshots.take(run.obj, run.record, stored, fresh=run.fresh))
 
-    async def _observe_and_decide(self, run: Run) -> Run:
-        """Make the plan of one round; a later round keeps the answers and the events of the one before."""
-        obj, record, before = run.obj, run.record, run.snapshot
-        if run.rounds == _ROUNDS:
-            raise StaleReadError(f"{obj.key}: the objects kept changing while they were read")
-        stored = before.stored if before is not None and before.head is obj.head else status_to_decide_by(obj, record)
-        remembered = Answers(searched=record.nothing_left, last_read=record.complaint)
-        found = await evaluate(
-            self._informers,
-            self._lookup,
-            partial(self._observe, run, stored),
-            answers=replace(run.decided[0].answers, found=()) if run.rounds else remembered,
-            judge=partial(self._limits.judge, record),
-        )
-        plan, why = found.plan, found.unanswered
-        answers = found.snapshot.answers
-        record.nothing_left |= answers.nothing_left
-        record.complaint = None if answers.complaint is None else answers.last_read
-        record.lent = _is_lent(found.snapshot, plan)
-        if obj.head.deleting and DropFinalizer in map(type, plan.steps):
-            self._snapshots.pass_on_doubts(obj.key, found.snapshot)
-        if run.rounds:
-            plan = replace(plan, events=(*run.decided[1].events, *plan.events))
-        error = None if why is None else why.error or StaleReadError(why.why)
-        return Run(
-            obj=obj,
-            record=record,
-            fresh=run.fresh,
-            rounds=run.rounds + 1,
-            snapshot=found.snapshot,
-            plan=plan,
-            error=error,
-        )
+def _needs_announcer(snapshot: Snapshot | None) -> bool:
+    """Whether the Machine may have labels to keep up to date, for its countdown or for its guard."""
+    if snapshot is None:
+        return False
+    handback, machine = snapshot.spec.handback, snapshot.world.machine
+    if handback is not None and handback.announce:
+        return True
+    return machine is not None and (names.LABEL_UNTIL in machine.head.labels or machine.guarded)
 
 
 def _is_lent(snapshot: Snapshot, plan: Plan) -> bool | None:

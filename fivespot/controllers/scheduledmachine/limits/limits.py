@@ -71,19 +71,20 @@ class MachineLimits:
             snapshot = replace(snapshot, stopped=self._restrictions.stopped, stop_lease=self._restrictions.lease)
         return with_refusal(record, snapshot)
 
-    def judge(self, record: Record, snapshot: Snapshot) -> Plan:
-        """Return the plan; the administrator's limits are consulted only for one that would create a machine, or begin
-        a deletion by schedule.
+    def enforce(self, record: Record, snapshot: Snapshot, plan: Plan) -> Plan:
+        """Return the snapshot's plan, or one that waits if a limit holds back its creation or its deletion by schedule.
+
+        The plan that waits comes from ``decide`` too, which is given the delay so that status can report it.
         """
         key = Key(snapshot.head.namespace, snapshot.head.name)
-        plan = self._within_limits(key, record, snapshot)
+        plan = self._within_limits(key, record, snapshot, plan)
         self._informers.servers.claim(
             key, snapshot.spec.server if snapshot.spec.server is not None and _creates(plan) else None
         )
         return plan
 
-    def _within_limits(self, key: Key, record: Record, snapshot: Snapshot) -> Plan:
-        plan, backoff = decide(snapshot), next_attempt(record, snapshot)
+    def _within_limits(self, key: Key, record: Record, snapshot: Snapshot, plan: Plan) -> Plan:
+        backoff = next_attempt(record, snapshot)
         delay = (self._restrictions.creation or backoff or await_restore(record, snapshot)) if _creates(plan) else None
         if (
             plan.nothing_left

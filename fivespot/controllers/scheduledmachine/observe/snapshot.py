@@ -196,6 +196,7 @@ class CreationDelay(msgspec.Struct, frozen=True):
 class World(msgspec.Struct, frozen=True):
     """The caches' view of everything but the ScheduledMachine itself.
 
+    :param resolution: the schedule's ``status.active``, or the reason why it gives no verdict.
     :param machine: the Machine that has our name, ours or not; None when there is none.
     :param machine_why: the reason while ``machine_known`` is UNKNOWN.
     :param children: objects of kinds that the template, the Machine or status names.
@@ -277,7 +278,7 @@ class Snapshot(msgspec.Struct, frozen=True, dict=True):
 
     @cached_property
     def verdict(self) -> EffectiveVerdict:
-        """Return whether the schedule is active: by its own word, or else by the last one that is known."""
+        """Return the schedule's ``status.active``, or its last known verdict while it gives none."""
         machine = self.machine
         made_for = None if machine is None else machine.head.annotations.get(names.ANNOTATION_SCHEDULE_REF, "")
         return effective_verdict(

@@ -175,6 +175,7 @@ _UNREAD = _Unread()
 
 
 def _resolve(inputs: Inputs, namespace: str, reference: Reference) -> Resolution:
+    """Read the schedule's ``status.active`` from the cache. It enters the controller here and nowhere else."""
     return resolve_schedule(
         reference,
         group=names.PROVIDER_GROUP,

@@ -149,7 +149,9 @@ def test_objects_that_a_search_found_count_as_children_once() -> None:
 async def test_a_caller_can_decide_with_what_it_remembers() -> None:
     s = snapshot(DOWN)
     plan: Any = Plan(*[cast("Any", None)] * 5)
-    found = await evaluate(Cached(), cast("LiveLookup", Lookup()), lambda: s, answers=s.answers, judge=lambda _: plan)
+    found = await evaluate(
+        Cached(), cast("LiveLookup", Lookup()), lambda: s, answers=s.answers, make_plan=lambda _: plan
+    )
     assert (found.plan, found.snapshot) == (plan, s)
 
 

@@ -7,6 +7,7 @@ from types import SimpleNamespace
 import pytest
 
 from fivespot.api import names
+from fivespot.controllers.scheduledmachine.decide.decision import decide
 from fivespot.controllers.scheduledmachine.decide.plan import StepResults
 from fivespot.controllers.scheduledmachine.decide.step_errors import RefusedStep
 from fivespot.controllers.scheduledmachine.limits.limits import MachineLimits
@@ -40,6 +41,10 @@ def cached(status=None, **metadata):
     return Object(json.dumps({"status": status or {}}).encode(), replace(machine().head, **metadata))
 
 
+def plan_within(limits, s):
+    return limits.enforce(Record(), s, decide(s))
+
+
 def leader(machines=(), scheduled=(), /, took_effect=None, **activations):
     """Return the limits at the start of a term, with one deletion a minute."""
 
@@ -60,22 +65,22 @@ def leader(machines=(), scheduled=(), /, took_effect=None, **activations):
 
 
 def neighbour_waits(limits, s):
-    return not limits.judge(Record(), replace(s, head=replace(s.head, name="web-2"))).steps
+    return not plan_within(limits, replace(s, head=replace(s.head, name="web-2"))).steps
 
 
 @pytest.mark.parametrize(("ago", "wait"), [(-1, None), (0, 60), (59, 1), (60, None)])
 def test_a_new_leader_counts_the_deletions_of_the_last_minute(ago, wait):
     down = {"phase": "Inactive", "conditions": [{"type": "Ready", "lastTransitionTime": at(seconds=ago)}]}
     for limits in (leader([cached(), cached(deletion_timestamp=at(seconds=ago))]), leader(None, [cached(down)])):
-        assert limits.judge(Record(), GOING).next_cleanup == (wait and NOW + timedelta(seconds=wait))
+        assert plan_within(limits, GOING).next_cleanup == (wait and NOW + timedelta(seconds=wait))
 
 
 @pytest.mark.parametrize(("ago", "counted"), [(-1, False), (0, True), (3599, True), (3600, False)])
 def test_a_new_leader_counts_each_creation_of_the_last_hour_once(ago, counted):
     machines, scheduled = [cached(creation_timestamp=at(seconds=ago))], [cached({"lastScheduledTime": at(seconds=ago)})]
     for limits in (leader(machines, [cached()], per_machine=1), leader(None, scheduled, per_machine=1)):
-        assert limits.judge(Record(), COMING).wake == (NOW + timedelta(seconds=3601 - ago) if counted else None)
-    assert leader(machines, scheduled, per_machine=2).judge(Record(), COMING).steps
+        assert plan_within(limits, COMING).wake == (NOW + timedelta(seconds=3601 - ago) if counted else None)
+    assert plan_within(leader(machines, scheduled, per_machine=2), COMING).steps
 
 
 @pytest.mark.parametrize("limit", ["machines", "per_namespace"])
@@ -98,15 +103,15 @@ def test_only_the_machines_of_scheduled_machines_count(limit, owner):
 )
 def test_a_delayed_creation_names_its_limit(limit, labels, reason, flag):
     limits = leader([cached(creation_timestamp=at(seconds=1))], **{limit: 1})
-    plan = limits.judge(Record(), snapshot(head=replace(head(), labels=labels)))
+    plan = plan_within(limits, snapshot(head=replace(head(), labels=labels)))
     assert (plan.reason, flag in plan.message) == (reason, True)
 
 
 @pytest.mark.parametrize("s", [COMING, GOING], ids=["creation", "deletion"])
 def test_a_turn_is_given_back_when_its_plan_is_dropped_or_replaced(s):
-    for end in (lambda each: each.release(KEY), lambda each: each.judge(Record(), snapshot(machine=ready_machine()))):
+    for end in (lambda each: each.release(KEY), lambda each: plan_within(each, snapshot(machine=ready_machine()))):
         limits = leader(per_namespace=1)
-        limits.judge(Record(), s)
+        plan_within(limits, s)
         assert neighbour_waits(limits, s)
         end(limits)
         assert not neighbour_waits(limits, s)
@@ -131,6 +136,6 @@ async def test_a_deletion_counts_if_it_may_have_happened_and_a_creation_if_it_di
 ):
     for s, activations, counted in ((GOING, None, deletion), (COMING, 1, creation)):
         limits = leader(took_effect=took_effect, per_namespace=activations)
-        limits.judge(Record(), s)
+        plan_within(limits, s)
         await limits.settle(KEY, s, results, MACHINES)
-        assert (not limits.judge(Record(), s).steps) is counted
+        assert (not plan_within(limits, s).steps) is counted
