@@ -78,7 +78,6 @@ def _may_hide_failed_member(server: WatchedServer, now: datetime) -> bool:
 
 
 def _end_of_handback(case: Case, server: WatchedServer, health: Health, fleet: Fleet) -> News | None:
-    in_doubt = any(handback.machine_uid == case.topic for handback in server.name.unconfirmed)
     former_server = bool(server.address) and case.address != server.address
     if former_server and (case.namespace, case.address) in fleet.doubted_addresses:
         # The message would name the former server, and the health is that of the present one.
@@ -88,15 +87,22 @@ def _end_of_handback(case: Case, server: WatchedServer, health: Health, fleet: F
     if health.late_back or health.problem(Code.AT_RISK):
         return None
     if health.state is State.UP and health.wanted:
-        if health.problem(Code.NO_VERDICT) and health.deadline.gone_by is None:
-            # A lost status has forgotten the deadline, which does not end its risk.
-            return None
-        return News.RISK_OVER if case.problem is News.AT_RISK else News.LENT_AGAIN
-    if not health.unused:
+        return _ending_while_lent(case, health)
+    return _ending_while_unused(case, server, fleet) if health.unused else None
+
+
+def _ending_while_lent(case: Case, health: Health) -> News | None:
+    if health.problem(Code.NO_VERDICT) and health.deadline.gone_by is None:
+        # A lost status has forgotten the deadline, which does not end its risk.
         return None
+    return News.RISK_OVER if case.problem is News.AT_RISK else News.LENT_AGAIN
+
+
+def _ending_while_unused(case: Case, server: WatchedServer, fleet: Fleet) -> News | None:
     if server.uid != case.uid:
         # An object that was created anew under the same name knows nothing of the hand-back that went wrong.
         return News.DELETED
+    in_doubt = any(handback.machine_uid == case.topic for handback in server.name.unconfirmed)
     doubt_was_erased = case.problem is News.NOT_CONFIRMED and case.history_since not in ("", server.history_since)
     if in_doubt or doubt_was_erased or any(fleet.index.of(server.name).doubts()):
         return None

@@ -71,16 +71,14 @@ def read_complaint(obj: Object) -> Complaint:
     except ProtocolError:
         return Complaint()
     parts = (reported.status or _Status()).parts()
-    unmet = [c for part in parts for c in part.conditions or () if c.status != "True" and c.type != "Paused"]
-    failures = [part.failure_message for part in parts if part.failure_message]
-    failures += [_words(c) for c in unmet if c.severity == "Error" or _FAILURE.search(c.reason)]
+    unmet = _unmet_conditions(parts)
+    failures = _failures(parts, unmet)
     messages = failures or [_words(c) for c in unmet if c.message]
     embedded: Mapping[str, Any] = {"spec": reported.spec}
     text = clean(conceal_text(messages[0], embedded), _LIMIT) if messages else ""
     removing = any(_REMOVAL.match(c.reason) for c in unmet)
     failure = failures[0] if failures else ""
     exit_status = int(exited[1]) if (exited := _EXIT_STATUS.search(failure)) else 0
-    nothing_runs = exit_status in REFUSALS or _BEFORE_ANY_COMMAND.search(failure)
     drawn = _drawn_from_pool(reported.spec)
     return Complaint(
         text,
@@ -88,9 +86,25 @@ def read_complaint(obj: Object) -> Complaint:
         removing=removing,
         hostless=bool(drawn.pool) and not drawn.address,
         exit_status=exit_status,
-        broke_off=bool(_JOIN_FAILED.search(failure)) and not nothing_runs,
+        broke_off=_join_broke_off(failure, exit_status),
         provider_id=clean(f"remote-machine://{drawn.address}:{drawn.port}", _LIMIT) if drawn.address else "",
     )
+
+
+def _unmet_conditions(parts: list[_Status]) -> list[_Condition]:
+    return [c for part in parts for c in part.conditions or () if c.status != "True" and c.type != "Paused"]
+
+
+def _failures(parts: list[_Status], unmet: list[_Condition]) -> list[str]:
+    """Return each ``failureMessage``, and then the conditions that report a failure."""
+    stated = [part.failure_message for part in parts if part.failure_message]
+    return stated + [_words(c) for c in unmet if c.severity == "Error" or _FAILURE.search(c.reason)]
+
+
+def _join_broke_off(failure: str, exit_status: int) -> bool:
+    """Whether the join failed so late that it may have left something running on the server."""
+    nothing_runs = exit_status in REFUSALS or _BEFORE_ANY_COMMAND.search(failure)
+    return bool(_JOIN_FAILED.search(failure)) and not nothing_runs
 
 
 def _drawn_from_pool(spec: msgspec.Raw) -> _Pooled:

@@ -12,9 +12,11 @@ from fivespot.contract.late import late_reason
 from fivespot.history.record import read_history
 from fivespot.history.update import Facts, added, advance
 from fivespot.history.windows import announced_change, lacks_announcement, read_windows
+from fivespot.lending.cluster_api import MachineView
 from fivespot.lending.controls import Want
 from fivespot.lending.deadline import SLACK
-from fivespot.lending.host import left_in_doubt
+from fivespot.lending.host import Host, left_in_doubt
+from fivespot.lending.host_status import UnconfirmedHandback
 from fivespot.lending.silence import runs_no_jobs_after
 from fivespot.lending.status import value_at
 from fivespot.runtime import Metrics
@@ -35,24 +37,24 @@ _WITHOUT_DEADLINE: Final = (Want.RECLAIMED, Want.TAKEN_BACK, Want.DISABLED)
 def with_history(snapshot: Snapshot, plan: Plan, times: Timeliness, status: dict[str, Any]) -> dict[str, Any]:
     """Add the history to a status. Only a new announcement of the schedule changes it without anything else."""
     stored = snapshot.stored
-    machine = plan.machine
     if "history" in stored.raw:
         status["history"] = stored.raw["history"]
     next_change = _next_change(snapshot)
     if status == stored.raw and not lacks_announcement(stored.history, next_change, snapshot.now):
         return status
-    exists = "machineRef" in status or "infrastructureRef" in status or "bootstrapRef" in status
-    exists = exists or snapshot.disowned is not None
-    if exists and plan.want.down and not late_reason(status) and snapshot.only_restored_remains:
-        # B16.4: their removal is no hand-back.
-        exists = False
-    host = snapshot.host
+    status["history"] = advance(stored.history, _facts(snapshot, plan, times, status, next_change))
+    return status
+
+
+def _facts(
+    snapshot: Snapshot, plan: Plan, times: Timeliness, status: Mapping[str, Any], next_change: datetime | None
+) -> Facts:
+    """Return what is true now, as far as the history records it."""
+    stored, host, machine = snapshot.stored, snapshot.host, plan.machine
+    exists = _lending_exists(snapshot, plan, status)
     ready_changed = machine.ready_since if machine is not None else None
-    silent = host.evidence is not None and host.evidence.silent
-    last_doubt = host.unconfirmed[-1] if host.unconfirmed else None
-    if host.evidence is not None and silent:
-        last_doubt = left_in_doubt(host.evidence, snapshot.now)
-    facts = Facts(
+    last_doubt = _last_doubt(host, snapshot.now)
+    return Facts(
         now=snapshot.now,
         wanted=not plan.want.down,
         ready=status.get("ready"),
@@ -61,9 +63,8 @@ def with_history(snapshot: Snapshot, plan: Plan, times: Timeliness, status: dict
         ready_changed=host.vacated or ready_changed,
         deadline=None if _deadline_kept_without_receipt(snapshot) else stored.handback_deadline,
         renewed=machine is not None and machine.head.uid != stored.machine_uid,
-        # Leftovers, and a Machine that only status names, do not take back a hand-back that has begun.
-        leaving=exists and (machine is None or machine.deleting or DeleteMachine in map(type, plan.steps)),
-        draining=machine is not None and (machine.deleting_reason in _DRAINING or (machine.hooked and silent)),
+        leaving=exists and _is_leaving(plan),
+        draining=machine is not None and _is_draining(machine, host),
         unwatched=not exists and _unwanted_during_outage(snapshot, plan),
         missed=times.missed is not None,
         returned=times.returned,
@@ -77,8 +78,32 @@ def with_history(snapshot: Snapshot, plan: Plan, times: Timeliness, status: dict
         next_change=next_change,
         brief=ends_brief_stay(snapshot, plan),
     )
-    status["history"] = advance(stored.history, facts)
-    return status
+
+
+def _lending_exists(snapshot: Snapshot, plan: Plan, status: Mapping[str, Any]) -> bool:
+    """Whether any object of a lending exists."""
+    named = "machineRef" in status or "infrastructureRef" in status or "bootstrapRef" in status
+    if not named and snapshot.disowned is None:
+        return False
+    # B16.4: the removal of objects that a restore brought back is no hand-back.
+    return not (plan.want.down and not late_reason(status) and snapshot.only_restored_remains)
+
+
+def _is_leaving(plan: Plan) -> bool:
+    # Leftovers, and a Machine that only status names, do not take back a hand-back that has begun.
+    return plan.machine is None or plan.machine.deleting or DeleteMachine in map(type, plan.steps)
+
+
+def _is_draining(machine: MachineView, host: Host) -> bool:
+    silent = host.evidence is not None and host.evidence.silent
+    return machine.deleting_reason in _DRAINING or (machine.hooked and silent)
+
+
+def _last_doubt(host: Host, now: datetime) -> UnconfirmedHandback | None:
+    """Return the latest unconfirmed hand-back. That of a silent server counts before its Machine is gone."""
+    if host.evidence is not None and host.evidence.silent:
+        return left_in_doubt(host.evidence, now)
+    return host.unconfirmed[-1] if host.unconfirmed else None
 
 
 def _deadline_kept_without_receipt(snapshot: Snapshot) -> bool:
