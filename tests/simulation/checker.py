@@ -10,7 +10,7 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Awaitable, Callable
 from dataclasses import replace
-from datetime import timedelta
+from datetime import datetime, timedelta
 from typing import Any
 
 import msgspec
@@ -160,7 +160,12 @@ class Checker:
         )
         status = (reported or {}).get("status") or {}
         named = (status.get("machineRef") or {}).get("uid") == before["metadata"]["uid"]
-        # B7.1: the delay of a Machine that has been counted already began then.
-        counted = (status.get("replacements") or {}).get("uid") == before["metadata"]["uid"]
-        if named and not counted and not history.shutting_down.was(Moment(self.reference.at, _LATE_DELETION), True):
-            history.lost = self.reference.at
+        if named and not history.shutting_down.was(Moment(self.reference.at, _LATE_DELETION), True):
+            history.lost = self._start_of_delay(status, before["metadata"]["uid"])
+
+    def _start_of_delay(self, status: Json, machine_uid: str) -> float:
+        """B7.1: return when the Machine was counted as replaced, or now if it has not been counted yet."""
+        replacements = status.get("replacements") or {}
+        if replacements.get("uid") != machine_uid:
+            return self.reference.at
+        return (datetime.fromisoformat(replacements["lastTime"]) - self.reference.start).total_seconds()

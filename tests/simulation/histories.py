@@ -84,7 +84,8 @@ class MachineHistory:
     :ivar machines: uids of the Machines that it controls.
     :ivar left: whether any of its children exist.
     :ivar shutting_down: whether its status reports a shutdown.
-    :ivar lost: the time at which someone else last deleted its Machine.
+    :ivar lost: the time at which someone else last deleted its Machine, or at which that Machine was counted as
+        replaced if that came first.
     """
 
     name: str

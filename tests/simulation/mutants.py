@@ -52,7 +52,7 @@ from fivespot.runtime.objects import replace, rfc3339
 
 from .invariants import Invariant
 
-__all__ = ["MUTANTS", "Mutant"]
+__all__ = ["MUTANTS", "Mutant", "a_counted_machine_is_replaced_at_once"]
 
 Mutant = Callable[[pytest.MonkeyPatch], None]
 
@@ -95,6 +95,23 @@ def grace_is_skipped(patch: pytest.MonkeyPatch) -> None:
 
 def replacement_backoff_is_off(patch: pytest.MonkeyPatch) -> None:
     patch.setattr(up, "delayed_until", lambda s, replaced: None)
+
+
+def a_counted_machine_is_replaced_at_once(patch: pytest.MonkeyPatch) -> None:
+    """Take the delay as served if the Machine was counted before someone deleted it.
+
+    Random days seldom delete a Machine within seconds of its count, so ``test_checker.py`` has a scene for this one.
+    """
+    counted_early: set[str] = set()
+    delayed_until = up.delayed_until
+
+    def note(s: Snapshot, plan: Plan) -> Plan:
+        if s.machine is not None and not s.machine.deleting and plan.replaced.uid == s.machine.head.uid:
+            counted_early.add(plan.replaced.uid)
+        return plan
+
+    _plans(patch, note)
+    patch.setattr(up, "delayed_until", lambda s, count: None if count.uid in counted_early else delayed_until(s, count))
 
 
 def foreign_objects_are_adopted(patch: pytest.MonkeyPatch) -> None:
