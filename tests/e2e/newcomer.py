@@ -51,6 +51,7 @@ class Newcomer:
         self.make_certificate()
         self.lab = home / "lab.yaml"
         self.name = self.host.name
+        self.further_values = {}
         self._zone = zone_with_office_hours()
 
     @property
@@ -65,6 +66,7 @@ class Newcomer:
             "Europe/Berlin": self._zone,
             # This check looks at the kernel of the machine that runs the tests.
             KUBELET_FLAGS: f"{INDENT}ignorePreflightErrors: [SystemVerification]{KUBELET_FLAGS}",
+            **self.further_values,
         }
 
     def adapted(self, text):

@@ -53,7 +53,8 @@ class Reader:
 class Training:
     """The Job `train`. Its last step is read from its volume, so that it can end in any night."""
 
-    def __init__(self, user):
+    def __init__(self, user, saving_seconds):
+        user.further_values["sleep 40"] = f"sleep {saving_seconds}"
         self._api, self._volume = user.api, user.cluster.volume.path
         self.end_at(100_000)
 
@@ -190,7 +191,9 @@ def uninstall(reader, user):
 
 
 @pytest.mark.timeout(2400)
-def test_a_job_outlasts_the_growth_of_the_set_and_the_uninstall_spares_the_permanent_node(tmp_path):
+@pytest.mark.parametrize("saving_seconds", [1, pytest.param(40, marks=pytest.mark.long)])
+def test_a_job_outlasts_the_growth_of_the_set_and_the_uninstall_spares_the_permanent_node(tmp_path, saving_seconds):
+    """The page's 40 seconds exceed the default grace period of a Pod."""
     with installed(tmp_path, hosts=3) as user, Lan(user.cluster.plane) as lan:
         deploy_pod_network(user.cluster.plane, "iptables")
         for host in user.cluster.hosts:
@@ -206,7 +209,7 @@ def test_a_job_outlasts_the_growth_of_the_set_and_the_uninstall_spares_the_perma
             return node["metadata"]["uid"], node["spec"].get("unschedulable"), permanent.run(f"pgrep -xf '{JOB}'")
 
         before = permanent_node()
-        training = Training(user)
+        training = Training(user, saving_seconds)
         reader = Reader(user, "existing-cluster.md")
         # Test hosts come prepared, and must not change the kernel. `./dev prove desk` runs this page in the guest.
         reader.turn_to("prepare-a-server.md")
