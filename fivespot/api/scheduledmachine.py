@@ -138,8 +138,8 @@ class MachineTemplate(ApiModel):
     """Settings of the Cluster API Machine."""
 
     labels: Labels | None = None
-    """Labels of the Machine. Cluster API copies those under node-role.kubernetes.io/, node-restriction.kubernetes.io/
-    and node.cluster.x-k8s.io/ to the Node."""
+    """Labels of the Machine. Cluster API copies those under node-role.kubernetes.io/ and node.cluster.x-k8s.io/ to
+    the Node."""
     annotations: Annotations | None = None
     """Annotations of the Machine."""
     version: Annotated[str, Field(min_length=1, max_length=256)] | None = None

@@ -327,8 +327,8 @@ spec:
                         type: object
                         properties:
                           labels:
-                            description: Labels of the Machine. Cluster API copies those under node-role.kubernetes.io/,
-                              node-restriction.kubernetes.io/ and node.cluster.x-k8s.io/ to the Node.
+                            description: Labels of the Machine. Cluster API copies those under node-role.kubernetes.io/
+                              and node.cluster.x-k8s.io/ to the Node.
                             type: object
                             maxProperties: 64
                             x-kubernetes-validations:
