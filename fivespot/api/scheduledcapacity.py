@@ -196,13 +196,13 @@ class ScheduledCapacityStatus(ApiModel):
     message: str | None = None
     """The phase in a sentence."""
     conditions: Conditions | None = None
-    """Ready: settled as wanted. TargetResolved: the target can be used. CapacityWritten: it has the wanted number.
+    """Ready: in the desired state. TargetResolved: the target can be used. CapacityWritten: it has the wanted number.
     HandbackComplete: nothing above the inactive capacity is in use. SizeKept: replicas can be removed from the manifest
     of the target's other writer."""
     ready: bool | None = None
     """Whether the phase is Active."""
     written_value: int | None = None
-    """The target's number when it was last as wanted."""
+    """The target's number when it was last in the desired state."""
     last_write_time: Timestamp | None = None
     """Time at which the controller last changed the number or the range."""
     corrections: int | None = None

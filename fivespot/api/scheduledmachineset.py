@@ -171,7 +171,7 @@ class ScheduledMachineSetStatus(ApiModel):
     message: str | None = None
     """The numbers in a sentence."""
     conditions: Conditions | None = None
-    """Ready: every host is settled as wanted, and launchable. Stalled: a ScheduledMachine cannot be written."""
+    """Ready: every host is in the desired state, and launchable. Stalled: a ScheduledMachine cannot be written."""
     observed_generation: int | None = None
     """The metadata.generation that this status was computed for."""
     hosts: int | None = None

@@ -289,7 +289,7 @@ spec:
                 description: The phase in a sentence.
                 type: string
               conditions:
-                description: 'Ready: settled as wanted. TargetResolved: the target can be used. CapacityWritten:
+                description: 'Ready: in the desired state. TargetResolved: the target can be used. CapacityWritten:
                   it has the wanted number. HandbackComplete: nothing above the inactive capacity is in use. SizeKept:
                   replicas can be removed from the manifest of the target''s other writer.'
                 type: array
@@ -334,7 +334,7 @@ spec:
                 description: Whether the phase is Active.
                 type: boolean
               writtenValue:
-                description: The target's number when it was last as wanted.
+                description: The target's number when it was last in the desired state.
                 type: integer
               lastWriteTime:
                 description: Time at which the controller last changed the number or the range.

@@ -613,7 +613,7 @@ spec:
                 description: The phase in a sentence.
                 type: string
               conditions:
-                description: 'Ready: settled as wanted. MachineReady: the machine''s node is ready. SpotScheduleResolved:
+                description: 'Ready: in the desired state. MachineReady: the machine''s node is ready. SpotScheduleResolved:
                   the schedule can be read. Scheduled: whether a machine is wanted, and who decided. Launchable:
                   the next opening would work. Late: it is not ready, or not gone, in time. HostVacated: what is
                   known of the server itself. StartMissed: why it did not join, or stay up, in its last window.'

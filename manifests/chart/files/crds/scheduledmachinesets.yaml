@@ -801,7 +801,7 @@ spec:
                 description: The numbers in a sentence.
                 type: string
               conditions:
-                description: 'Ready: every host is settled as wanted, and launchable. Stalled: a ScheduledMachine
+                description: 'Ready: every host is in the desired state, and launchable. Stalled: a ScheduledMachine
                   cannot be written.'
                 type: array
                 items:
