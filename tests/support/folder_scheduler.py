@@ -12,6 +12,7 @@ __all__ = ["FolderScheduling"]
 _GROUPS: Final = {
     # Test hosts keep deadlines in real time, so at most two workers run them.
     "tests/e2e/test_real_network.py": "hosts on a LAN",
+    "tests/e2e/test_real_guide.py": "hosts on a LAN",
     "tests/e2e/test_real_*": "other hosts",
     "tests/e2e/test_sandbox.py": "other hosts",
     # These use only control planes of their own.
