@@ -1,7 +1,7 @@
 """Reads and writes of targets.
 
 Targets are polled, as a HorizontalPodAutoscaler's are. A watch would need the right to list every object of their
-kinds, and caches keep no managedFields.
+kinds, and caches keep no managedFields, which tell whether a Cluster's topology or a GitOps tool sets the replicas.
 """
 
 from __future__ import annotations

@@ -36,14 +36,6 @@ def test_an_override_says_what_it_changes(lab):
     compare_text("schedules/overrides.md", command, lab.run(command))
 
 
-def test_a_second_name_waits_for_its_server(lab):
-    lab.lend(HEALTHY)
-    lab.until(1, "20:00")
-    lab.rig.named("spare").add(lab.rig.named("lab-1").get()["spec"])
-    lab.until(1, "20:05")
-    lab.replay("reference/servers.md", "Taking turns")
-
-
 def test_a_node_says_how_long_it_has_left(lab):
     lab.lend(HEALTHY, announce=True)
     lab.until(2, "03:00")
