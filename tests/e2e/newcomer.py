@@ -84,7 +84,11 @@ class Newcomer:
             Walkthrough(files, [own]).run(self.home, environment or self.environment, 750)
 
     def make_certificate(self):
-        self.cluster.plane.user_kubeconfig(self.home / "cluster-api.conf", SMALL_USER)
+        """Write the file as kubeadm does when it guesses the wrong address."""
+        file = self.cluster.plane.user_kubeconfig(self.home / "cluster-api.conf", SMALL_USER)
+        kubeconfig = yaml.safe_load(file.read_text())
+        kubeconfig["clusters"][0]["cluster"]["server"] = "https://127.0.0.1:0"
+        file.write_text(yaml.safe_dump(kubeconfig))
 
     def create_namespace(self):
         self.follow("3.", CONNECT)

@@ -118,11 +118,11 @@ def run_a_job(reader, user, training):
 def write_inventory(user, page, count):
     """The first two rows are test hosts. The others are listed only while the schedule is closed."""
     header = re.search(r"```csv\n(.*)\n", page.read_text())[1]
-    ports = [host.ssh_port for host in user.cluster.hosts[:2]]
+    hosts = [(host.name, host.ssh_port) for host in user.cluster.hosts[:2]]
+    hosts += [(f"lab-{n}", 1000 + n) for n in range(3, count + 1)]
     rows = [f"{header};infrastructure.port:int"]
-    for n in range(1, count + 1):
-        port = ports[n - 1] if n <= len(ports) else 1000 + n
-        rows.append(f"host-{n};SN-{4710 + n};r1;127.0.0.1;user{n}@example.com;{port}")
+    for n, (name, port) in enumerate(hosts, start=1):
+        rows.append(f"{name};SN-{4710 + n};r1;127.0.0.1;user{n}@example.com;{port}")
     (user.home / "servers.csv").write_text("\n".join(rows))
 
 
