@@ -40,7 +40,7 @@ async def check_nodes(session: Session, hosts: Sequence[Host], result: CheckResu
 def _report(host: Host, node: Object, matched_by: str, result: CheckResult) -> None:
     advice = (
         f"If you mean another server, correct the host's {matched_by}. If it is that node, take the host off the list. "
-        "To lend a node, first drain it, run kubeadm reset or k0s reset on it, delete its Node and boot it. "
+        "To lend a node, first drain it, run kubeadm reset or k0s reset on it, delete its Node and reboot it. "
         "To compare them:"
     )
     if host.has_machine:
