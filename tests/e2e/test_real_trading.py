@@ -13,7 +13,7 @@ from support.guide import HELLO
 from support.trading import EXAMPLE, GUIDE, by_name, closure, gate
 from testhosts.tenants import list_processes
 
-pytestmark = [pytest.mark.server, pytest.mark.slow, pytest.mark.usefixtures("hosts_available")]
+pytestmark = [pytest.mark.server, pytest.mark.slow, pytest.mark.long, pytest.mark.usefixtures("hosts_available")]
 
 MINUTE = timedelta(minutes=1)
 BEFORE_OPENING, AFTER_CLOSE, HANDBACK = 60 * MINUTE, 30 * MINUTE, 7 * MINUTE
