@@ -23,7 +23,7 @@ from fivespot.contract.reclaim import read_reclaims
 from fivespot.lending.child_kinds import KUBEADM_CONFIG
 from fivespot.lending.cluster_api import Known
 from fivespot.lending.controls import CAUSES, Want
-from fivespot.lending.former_names import is_former_name
+from fivespot.lending.former_names import is_former_name, standing_reclaims
 from fivespot.lending.health import PATIENCE
 from fivespot.lending.join_errors import LOST_ADVICE, JoinError, read_join_error
 from fivespot.lending.servers import server_of
@@ -112,10 +112,18 @@ def _end_of_take_back(head: Head) -> Remedy:
     return Remedy("ReopenSchedule", advice, f"fivespot tree -n {head.namespace}")
 
 
+def _deletion_awaits_reclaims(evaluated: Evaluated) -> bool:
+    """Whether it was deleted, or removed by its set, and stays for its reclaims and bookings."""
+    snapshot = evaluated.snapshot
+    if snapshot.head.deleting:
+        return bool(snapshot.stored.kept_for)
+    return is_former_name(snapshot.head) and bool(standing_reclaims(snapshot.head.annotations, snapshot.now))
+
+
 def _decisions(evaluated: Evaluated, user: str) -> Iterator[Remedy]:
     """Yield the decisions of users that can be reverted."""
     snapshot = evaluated.snapshot
-    if snapshot.stored.kept_for:
+    if _deletion_awaits_reclaims(evaluated):
         listing = f"fivespot reclaim {snapshot.head.namespace}/{snapshot.head.name} --list"
         yield Remedy("ListBookings", "the deletion waits for these reclaims and bookings", listing)
     if snapshot.head.deleting:

@@ -78,6 +78,20 @@ def test_why_points_to_the_set_where_that_decides(fleet, rig):
     assert commands[0] == f"kubectl -n {rig.namespace} edit sms lab"
 
 
+def test_why_leads_to_the_booking_that_keeps_a_removed_host(fleet, rig):
+    create(rig, hosts("ab"))
+    rig.run("reclaim a --from 2033-01-01T00:00:00Z --for 1h")
+    rig.of(SETS, "lab").edit(hosts=hosts("b"))
+    rig.wait(900)
+    remedy = rig.json("why a")["remedies"][0]
+    assert remedy["code"] == "ListBookings"
+    [booking] = rig.json(remedy["command"].removeprefix("fivespot "))
+    rig.run(f"reclaim a --end={booking['name']}")
+    rig.wait(120)
+    [[branch]] = [each["children"] for each in rig.json("tree sms/lab")]
+    assert [each["name"] for each in branch["children"]] == ["b"]
+
+
 def test_the_name_of_a_set_stands_for_its_members(fleet, rig):
     create(rig, hosts("ab"), wait=10)
     for command in ("hold sms/lab --for 1h", f"reclaim scheduledmachineset/lab -n {rig.namespace} --for 1h"):
