@@ -33,7 +33,7 @@ from fivespot.runtime import GroupKind, Head
 from fivespot.runtime.objects import rfc3339
 from fivespot.views.explanation.judge import Evaluated
 from fivespot.views.explanation.live import Unread
-from fivespot.views.explanation.verdict import Remedy
+from fivespot.views.explanation.verdict import Remedy, edit_remedy
 from fivespot.views.troubles import changed_host_id
 from fivespot.views.wording import server_of_handback
 
@@ -143,7 +143,7 @@ def _decisions(evaluated: Evaluated, user: str) -> Iterator[Remedy]:
             yield Remedy("ExplainSet", "its set decides when it starts", f"fivespot why {namespace}/sms/{owner}")
         if stopped_by_set(snapshot.head):
             advice = f"set {owner} stops it: it is off the list, the template says so, or the set is being deleted"
-            yield Remedy("EditSet", advice, _edit_command(snapshot.head))
+            yield _edit("EditSet", f"{advice}; to change the set", snapshot.head)
             return
     if evaluated.plan.want is Want.TAKEN_BACK and (other := evaluated.reported.taken_back_by):
         advice = f"a stop on {names.KIND} {other} keeps its server down; to see how to end it"
@@ -276,7 +276,7 @@ def _machine(evaluated: Evaluated) -> Iterator[Remedy]:
             f"kubectl -n {namespace} get {_CLUSTERS}",
         )
     if plan.reason == Reason.REFERENCES_INVALID:
-        yield Remedy("EditSpec", "its spec is invalid; to correct it", _edit_command(snapshot.head))
+        yield _edit("EditSpec", "its spec is invalid; to correct it", snapshot.head)
     if plan.phase is Phase.ERROR and plan.want is Want.ACTIVE:
         yield from _in_the_way(evaluated)
     if evaluated.remembered and plan.phase is Phase.ERROR:
@@ -311,7 +311,7 @@ def _stalled_provider(evaluated: Evaluated) -> Iterator[Remedy]:
     yield Remedy("DescribeChild", repairs.pop(describe, needs_help), describe)
     yield from (Remedy("RepairChild", advice, command) for command, advice in repairs.items())
     if plan.reason == Reason.PROVISIONING_STALLED and names.LABEL_SET in head.labels:
-        yield Remedy("EditSet", "if the spec is wrong, correct it in its set", _edit_command(head))
+        yield _edit("EditSet", "if the spec is wrong, correct it in its set", head)
 
 
 def _lateness(evaluated: Evaluated) -> Iterator[Remedy]:
@@ -364,14 +364,14 @@ def _missed_start(evaluated: Evaluated) -> Iterator[Remedy]:
     advice = "it tries again in its next window, so repair the server or its login by then"
     if (error := _last_join_error(evaluated)) is not None and not error.command:
         advice = f"{error.advice}; it tries again in its next window"
-    yield Remedy("RepairStart", f"{advice}; if the spec is wrong", _edit_command(evaluated.snapshot.head))
+    yield _edit("RepairStart", f"{advice}; if the spec is wrong, correct it", evaluated.snapshot.head)
 
 
-def _edit_command(head: Head) -> str:
-    """Return the command that edits a spec where it comes from. A set would undo an edit of its member."""
+def _edit(code: str, problem: str, head: Head) -> Remedy:
+    """Return the remedy that edits a spec where it comes from. A set would undo an edit of its member."""
     set_name = head.labels.get(names.LABEL_SET)
     target = f"sms {set_name}" if set_name else f"{_OWN} {head.name}"
-    return f"kubectl -n {head.namespace} edit {target}"
+    return edit_remedy(code, problem, head.namespace, target)
 
 
 def _launch(evaluated: Evaluated) -> Iterator[Remedy]:
@@ -380,7 +380,7 @@ def _launch(evaluated: Evaluated) -> Iterator[Remedy]:
     if not launch.is_false or head.deleting:
         return
     if launch.reason in (Reason.VERSION_INVALID, Reason.UNKNOWN_FIELDS):
-        yield Remedy("EditSpec", "its spec has a mistake; to correct it", _edit_command(head))
+        yield _edit("EditSpec", "its spec has a mistake; to correct it", head)
     elif launch.reason == Reason.CLUSTER_NOT_READY:
         yield Remedy(
             "CheckCluster",
@@ -450,9 +450,7 @@ def _refused(evaluated: Evaluated, reason: str) -> Iterator[Remedy]:
             "kubectl -n capi-system describe deployment capi-controller-manager",
         )
     elif code == RefusalCode.INVALID_SPEC:
-        yield Remedy(
-            "EditSpec", "the API server rejects the spec; to correct it", _edit_command(evaluated.snapshot.head)
-        )
+        yield _edit("EditSpec", "the API server rejects the spec; to correct it", evaluated.snapshot.head)
 
 
 def _manager(evaluated: Evaluated) -> Iterator[Remedy]:

@@ -12,7 +12,7 @@ from fivespot.lending.kinds import ScheduleId
 from fivespot.lending.status import items_at, text_at, value_at
 from fivespot.runtime import ApiError, ConfigError, Object, Resource
 from fivespot.runtime.objects import rfc3339
-from fivespot.views.explanation.verdict import Remedy, Settled
+from fivespot.views.explanation.verdict import Remedy, Settled, edit_remedy
 from fivespot.views.reader import ClusterReader, optional_lendings, schedule_state, sources_of
 from fivespot.views.summaries import LendingSummary, ScheduleSummary, summarize, summarize_machine, summarize_schedule
 from fivespot.views.wording import stable_word
@@ -110,7 +110,7 @@ def _remedy(resource: Resource, schedule: ScheduleSummary) -> Remedy:
     if not schedule.reported or schedule.active is not None:
         return Remedy("CheckManager", f"to see whether a controller runs for {resource.kind}", "fivespot doctor")
     if schedule.reason == "InvalidSpec":
-        return Remedy("EditSpec", "to correct the spec", f"kubectl -n {namespace} edit {resource.plural} {name}")
+        return edit_remedy("EditSpec", "to correct the spec", namespace, f"{resource.plural} {name}")
     return Remedy(
         "DescribeSchedule",
         "to see its conditions and events",

@@ -31,3 +31,8 @@ class Remedy:
     code: str
     problem: str
     command: str
+
+
+def edit_remedy(code: str, problem: str, namespace: str, target: str) -> Remedy:
+    """Return the remedy that edits an object. The next apply of an unchanged manifest would undo that edit."""
+    return Remedy(code, f"{problem} (change the manifest too)", f"kubectl -n {namespace} edit {target}")
