@@ -19,8 +19,12 @@ _FOLDER = Path(__file__).parent
 def main() -> int:
     """Run the named benchmark with the rest of the command line."""
     names = sorted(module.name for module in iter_modules([str(_FOLDER)]) if not module.name.startswith("_"))
+    listing = f"benchmarks: {', '.join(names)}\n"
+    if sys.argv[1:] in (["-h"], ["--help"]):
+        sys.stdout.write(f"{__doc__}\n{listing}")
+        return 0
     if len(sys.argv) < 2 or sys.argv[1] not in names:
-        sys.stderr.write(f"benchmarks: {', '.join(names)}\n")
+        sys.stderr.write(listing)
         return 2
     name = sys.argv.pop(1)
     options = argparse.ArgumentParser(add_help=False, allow_abbrev=False)
