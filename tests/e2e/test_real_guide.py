@@ -74,8 +74,9 @@ class Training:
         return [line.split() for line in (self._volume / "log").read_text().splitlines()]
 
 
-def assert_all_back(user):
-    *lent, permanent = user.cluster.hosts
+def assert_back(user, lent):
+    """Name only hosts that have joined. On any other, the kubelet starts and fails every ten seconds."""
+    permanent = user.cluster.hosts[-1]
     assert list(user.nodes()) == [permanent.name]
     for host in lent:
         assert list_processes(host).of_cluster == []
@@ -90,9 +91,9 @@ def lend_a_server(reader, user):
     wait_for_stubborn_pod(user.host)
     reader.take_steps(4)
     assert_only_evicted(user, "hello")
-    assert_all_back(user)
+    assert_back(user, [user.host])
     reader.take_steps()
-    assert_all_back(user)
+    assert_back(user, [user.host])
     user.wait_until_closed()
 
 
@@ -145,7 +146,7 @@ def add_forty(reader, user, training):
     assert [is_tainted(node) for _, node in sorted(user.nodes().items())] == [True, True, False]
     until(lambda: training.steps()[-1] > saved, what="the Job goes on in the grown set")
     reader.take_steps()
-    assert_all_back(user)
+    assert_back(user, user.cluster.hosts[:-1])
     assert "succeeded" not in user.api.get("batch/v1", "Job", "render", TEAM)["status"], "one hour is too short for it"
     user.wait_until_closed()
     user.run("kubectl wait sms/lab --for=condition=Ready")
@@ -173,7 +174,7 @@ def operate(reader, user, training):
 def uninstall(reader, user):
     """One server is lent and has a booking, and the other is reclaimed."""
     reader.take_steps(2)
-    assert_all_back(user)
+    assert_back(user, user.cluster.hosts[:-1])
     assert tally(select(user.cluster.plane.audit(), user=SMALL_USER, code=403)) == {}
     [clean_up] = blocks_run_by(reader.page, "tests/e2e/test_real_guide.py")
     for host in user.cluster.hosts[:-1]:
