@@ -7,17 +7,23 @@ from collections.abc import Iterable, Sequence
 from datetime import timedelta
 from typing import Final
 
-from fivespot.api.names import ProviderReason
+from fivespot.api.names import LABEL_SET, PLURAL, ProviderReason
 from fivespot.contract import clean
 from fivespot.lending.health import Health
 from fivespot.lending.host_status import UnconfirmedHandback
 from fivespot.lending.owners import Owners
 from fivespot.lending.servers import Server, read_server
-from fivespot.runtime.objects import rfc3339
+from fivespot.runtime.objects import Head, rfc3339
 
 _FROZEN: Final = "frozen"
 _DIGITS: Final = re.compile(r"([0-9]{1,64})")
 _NAMED: Final = 5
+
+
+def spec_source(machine: Head) -> str:
+    """Name the object to edit for a change of a machine's spec, for kubectl. A set would undo an edit of its member."""
+    set_name = machine.labels.get(LABEL_SET)
+    return f"sms {set_name}" if set_name else f"{PLURAL} {machine.name}"
 
 
 def verdict_word(active: bool | None, reason: str, inactive: str = "inactive") -> str:

@@ -12,7 +12,7 @@ from fivespot.lending.status import mapping_at, text_at
 from fivespot.runtime import ForbiddenError, Key, NotFoundError, Object
 from fivespot.runtime.resources import SECRETS
 from fivespot.views.checks.findings import Cause, CheckResult
-from fivespot.views.wording import count, natural
+from fivespot.views.wording import count, natural, spec_source
 
 from .installation import Installation
 
@@ -22,13 +22,13 @@ async def check_keys(installation: Installation, result: CheckResult) -> None:
 
     Few users may read Secrets, so a refusal is no skipped check, which would fail their strict runs.
     """
-    users: defaultdict[Key, list[Key]] = defaultdict(list)
+    users: defaultdict[Key, list[Object]] = defaultdict(list)
     read_by_k0smotron: set[Key] = set()
     for obj in await installation.session.machines(installation.namespace):
         infrastructure = mapping_at(obj.decode(truncate=True), "spec", "infrastructureSpec")
         name = text_at(infrastructure, "spec", "sshKeyRef", "name")
         if name:
-            users[Key(obj.key.namespace, name)].append(obj.key)
+            users[Key(obj.key.namespace, name)].append(obj)
             if infrastructure.get("kind") == REMOTE_MACHINE:
                 read_by_k0smotron.add(Key(obj.key.namespace, name))
     found = unmovable = refused = 0
@@ -83,8 +83,9 @@ def _is_name(text: str) -> bool:
     return len(text) <= 253 and re.fullmatch(DNS_SUBDOMAIN_PATTERN, text) is not None
 
 
-def _report(secret: Key, machines: list[Key], result: CheckResult) -> None:
-    for machine in sorted(machines, key=natural):
+def _report(secret: Key, machines: list[Object], result: CheckResult) -> None:
+    for obj in sorted(machines, key=lambda each: natural(each.key)):
+        machine = obj.key
         if _is_name(secret.name):
             problem = f"{machine} needs Secret {secret.name}, which does not exist"
             advice = (
@@ -95,5 +96,5 @@ def _report(secret: Key, machines: list[Key], result: CheckResult) -> None:
         else:
             problem = f"the sshKeyRef of {machine} is not the name of a Secret"
             advice = "Correct spec.infrastructureSpec.spec.sshKeyRef.name:"
-            command = f"kubectl -n {machine.namespace} edit scheduledmachine {machine.name}"
+            command = f"kubectl -n {machine.namespace} edit {spec_source(obj.head)}"
         result.error("SshKeyMissing", problem, advice, command, cause=Cause(secret, machine))

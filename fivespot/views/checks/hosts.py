@@ -13,7 +13,7 @@ from fivespot.lending.former_names import is_former_name
 from fivespot.lending.servers import Server, acknowledges_shared_address, server_of
 from fivespot.lending.status import Status, text_at, value_at
 from fivespot.runtime import Key, Object
-from fivespot.views.wording import listed, natural
+from fivespot.views.wording import listed, natural, spec_source
 
 from .findings import CheckResult
 
@@ -33,6 +33,7 @@ class _Use(NamedTuple):
     """
 
     key: Key
+    spec_source: str
     server: Server | None
     spec: bytes
     schedule: tuple[str, str]
@@ -53,7 +54,9 @@ def check_servers(machines: Iterable[Object], result: CheckResult) -> None:
             f"they are down. {_DISTINGUISH} To begin:"
         )
         problem = f"{_listed(group)} each have a Machine, and name one server"
-        report("ServerLentTwice", problem, advice, _edit(group[-1]))
+        # A set leaves a disabled member alone, so this edit is of the member itself.
+        last = group[-1].key
+        report("ServerLentTwice", problem, advice, f"kubectl -n {last.namespace} edit scheduledmachine {last.name}")
     for group in _by_server(uses):
         if len({use.key.namespace for use in group}) > 1:
             advice = f"Turns, reclaims and kill switches apply only within a namespace, so keep to one. {_DISTINGUISH}"
@@ -104,6 +107,7 @@ def _use(obj: Object) -> _Use:
     kind = text_at(spec, "infrastructureSpec", "kind")
     return _Use(
         key=obj.key,
+        spec_source=spec_source(obj.head),
         server=server,
         spec=msgspec.json.encode([kind, given], order="sorted") if telling else b"",
         schedule=(text_at(spec, "schedule", "kind"), text_at(spec, "schedule", "name")),
@@ -136,4 +140,4 @@ def _listed(group: Sequence[_Use]) -> str:
 
 
 def _edit(use: _Use) -> str:
-    return f"kubectl -n {use.key.namespace} edit scheduledmachine {use.key.name}"
+    return f"kubectl -n {use.key.namespace} edit {use.spec_source}"

@@ -35,7 +35,7 @@ from fivespot.views.explanation.judge import Evaluated
 from fivespot.views.explanation.live import Unread
 from fivespot.views.explanation.verdict import Remedy, edit_remedy
 from fivespot.views.troubles import changed_host_id
-from fivespot.views.wording import server_of_handback
+from fivespot.views.wording import server_of_handback, spec_source
 
 _CLUSTERS: Final = "clusters.cluster.x-k8s.io"
 _MACHINES: Final = "machines.cluster.x-k8s.io"
@@ -368,10 +368,7 @@ def _missed_start(evaluated: Evaluated) -> Iterator[Remedy]:
 
 
 def _edit(code: str, problem: str, head: Head) -> Remedy:
-    """Return the remedy that edits a spec where it comes from. A set would undo an edit of its member."""
-    set_name = head.labels.get(names.LABEL_SET)
-    target = f"sms {set_name}" if set_name else f"{_OWN} {head.name}"
-    return edit_remedy(code, problem, head.namespace, target)
+    return edit_remedy(code, problem, head.namespace, spec_source(head))
 
 
 def _launch(evaluated: Evaluated) -> Iterator[Remedy]:

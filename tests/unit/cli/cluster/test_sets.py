@@ -39,6 +39,16 @@ def findings(rig):
     }
 
 
+@pytest.mark.parametrize("code", ["SameInfrastructure", "SshKeyMissing"])
+def test_doctor_advises_an_edit_of_the_set_and_not_of_its_member(fleet, rig, code):
+    shared = template()
+    shared["spec"]["infrastructureSpec"]["spec"] = {"hardwareName": "r1", "sshKeyRef": {"name": "no name"}}
+    create(rig, [{"name": "a"}, {"name": "b"}], template=shared)
+    checks = rig.json(f"doctor -n {rig.namespace}")["checks"]
+    commands = {each["command"] for check in checks for each in check["findings"] if each["code"] == code}
+    assert commands == {f"kubectl -n {rig.namespace} edit sms lab"}
+
+
 def test_a_set_in_order_is_one_branch_and_one_row_of_the_report(fleet, rig):
     create(rig, hosts("ab"))
     assert rig.run("why sms/lab").exit_code == 0
