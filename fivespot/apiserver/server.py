@@ -158,7 +158,7 @@ class ApiServer:
         if self._token and not self._known(request.header("authorization")):
             raise StatusError(401, "Unauthorized", "Unauthorized")
         check_json(request.header("accept")) if path.startswith(("/api/", "/apis/")) else None
-        if path == "/version":
+        if path in {"/version", "/version/"}:
             return json_response(200, _version())
         if path == "/metrics":
             return text_response(200, self._metrics())

@@ -186,6 +186,7 @@ def test_openapi_describes_custom_resources(target: Target, widgets: Defined) ->
 
 def test_versions_and_health(target: Target) -> None:
     version = target.get("/version").ok()
+    assert target.get("/version/").ok() == version
     assert (version["major"], version["minor"]) == ("1", "37")
     assert re.fullmatch(r"v1\.37\.\d+", version["gitVersion"])
     for path in ("/healthz", "/livez", "/readyz"):
