@@ -172,11 +172,15 @@ def kubernetes_go_mod(version: str, upstream: Mapping[str, Any]) -> str:
     lines = ["module controlplane.fivespot.invalid/kubernetes", "", f"go {upstream['Go']}", ""]
     lines += [f"godebug {item['Key']}={item['Value']}" for item in upstream.get("GoDebug") or ()]
     lines += ["", f"require k8s.io/kubernetes v{version}", ""]
+    required = {item["Path"] for item in upstream.get("Require") or ()}
     for item in upstream.get("Replace") or ():
         path = item["Old"]["Path"]
         new = item["New"]
         if new["Path"].startswith("./staging/"):
             lines.append(f"replace {path} => {path} {staging}")
+            if path in required:
+                # Go's build cache goes by the required version, so other programs can now use what is compiled here.
+                lines.append(f"require {path} {staging}")
         else:
             lines.append(f"replace {path} => {new['Path']} {new.get('Version', '')}".rstrip())
     return "\n".join(lines) + "\n"
