@@ -154,10 +154,15 @@ exchanges *ARGS:
     @uv pip sync --quiet --require-hashes --python .cache/exchanges requirements/runtime.txt requirements/exchanges.txt
     @.cache/exchanges/bin/python -m exchanges "$@"
 
-# Run every proof and benchmark, and write their results into the manual: several hours (--help for options)
+# Run the proofs that a release has to pass, in two halves of about two hours (--help for options)
 [no-exit-message]
 check-release *ARGS:
-    @PYTHONPATH="$PYTHONPATH:tests" exec python -m releasecheck "$@"
+    @PYTHONPATH="$PYTHONPATH:tests" exec python -m releasecheck check-release "$@"
+
+# Run the benchmarks that only measure, and write their tables into the manual (--help for options)
+[no-exit-message]
+measure *ARGS:
+    @PYTHONPATH="$PYTHONPATH:tests" exec python -m releasecheck measure "$@"
 
 # Record the release in tests/releases, which all later ones are held to (--help for options)
 record *ARGS:
@@ -171,7 +176,7 @@ package:
 simulate *ARGS:
     @PYTHONPATH="$PYTHONPATH:tests" exec nice python -m simulation "$@"
 
-# Measure (see benchmarks/)
+# Run one benchmark and print its table (--help lists them)
 bench *ARGS:
     python -m benchmarks "$@"
 

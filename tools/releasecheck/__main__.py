@@ -1,4 +1,4 @@
-"""The command ``./dev check-release``."""
+"""The commands ``./dev check-release`` and ``./dev measure``."""
 
 from __future__ import annotations
 
@@ -6,86 +6,100 @@ import argparse
 import json
 import sys
 from collections import Counter
+from collections.abc import Mapping, Sequence
 
 from fivespot import __version__
 from release.programs import REPOSITORY, ReleaseError, say
 
 from .charts import draw_charts
-from .commands import command_of, image_python
-from .plan import STAGES, STEPS, Step
-from .reports import Reports
+from .commands import build_programs, command_of, require_machine
+from .plan import CHECKS, HALVES, MEASUREMENTS, Stage, Step, steps_of
 from .runner import Runner, State
 from .tables import with_tables
 
-_DESCRIPTION = """\
-Run every proof and benchmark, and write the tables and pictures of docs/reference/reliability.md and performance.md.
-It takes several hours on two idle cores, and needs root and the programs that docs/develop/releasing.md lists.
+_CHECK_RELEASE = """\
+Run every proof, and the benchmarks that have a bound. The check has two halves of about two hours on two idle cores.
+Each half builds what it needs, so they may run on different machines.
 
-  ./dev check-release               run the steps that have not passed on this code; also after an interruption
-  ./dev check-release life hosts    run these steps again, as after a repair that touches only them
-  ./dev check-release --status      run nothing, and show the state of each step
-
-Reports and logs are kept in this checkout's .cache/check-release. Every run writes all tables from these reports alone,
-so a step without one loses its figures. To try a step and leave the manual alone, use ./dev prove or ./dev bench.
-
-Exit code: 0 every step has passed, 1 some have failed or not run, 2 wrong arguments. A step that has "passed on earlier
-code" counts as passed, because it is for you to judge whether a repair touches it.
+  ./dev check-release first         run the steps of this half that have not passed; also after an interruption
+  ./dev check-release second
+  ./dev check-release life hosts    run these steps, even if they have passed
+  ./dev check-release --status      run nothing, and show whether both halves have passed on this code
 """
+_MEASURE = """\
+Run the benchmarks that only measure. They take about an hour on two idle cores, and are no part of the release check.
+
+  ./dev measure          run those that have no result for this code; also after an interruption
+  ./dev measure peers    run this one, even if it has a result
+"""
+_EPILOG = """\
+It needs root and the programs that docs/develop/releasing.md lists. It writes a report of each step to
+tests/proofs/reports, and renews its tables in docs/reference; commit both. Logs go to .cache/check-release. To try a
+step and change no file, use ./dev prove or ./dev bench.
+
+A result is outdated by a change of the package, of the step's own code, or of a code block on a page that it reads.
+
+Exit code: 0 the chosen steps have passed, 1 some have failed, are outdated or have not run, 2 wrong arguments.
+"""
+_COMMANDS: Mapping[str, tuple[str, Sequence[Stage], Mapping[str, Sequence[Stage]]]] = {
+    "check-release": (_CHECK_RELEASE, CHECKS, HALVES),
+    "measure": (_MEASURE, MEASUREMENTS, {}),
+}
 _MANUAL = REPOSITORY / "docs"
 
 
-def main() -> int:
-    """Run the command and return its exit code."""
-    given = _arguments()
-    reports = Reports(REPOSITORY / ".cache" / "check-release" / __version__)
-    runner = Runner(REPOSITORY, reports, command_of)
+def main(command: str, arguments: Sequence[str], runner: Runner) -> int:
+    """Run one of the two commands and return its exit code."""
+    description, stages, halves = _COMMANDS[command]
+    steps = steps_of(stages)
+    choices = {name: steps_of(half) for name, half in halves.items()} | {step.name: [step] for step in steps}
+    given = _parse(command, description, list(choices), arguments)
+    chosen = [step for name in given.names for step in choices[name]] or steps
     if not given.status:
-        named = [STEPS[name] for name in given.names]
-        chosen = named or [step for step in STEPS.values() if runner.state(step) is not State.PASSED]
-        if any(step.on_image_python for step in chosen):
-            # It is needed only in the last stage, but should not fail that late.
-            image_python()
+        due = [step for step in chosen if step.name in given.names or runner.state(step) is not State.PASSED]
+        require_machine(due)
         try:
-            runner.run(STAGES, chosen)
+            for stage in stages:
+                if any(step in due and not step.simulated for step in steps_of([stage])):
+                    build_programs()
+                runner.run(stage, due)
         finally:
-            _write_manual(reports)
-    states = {step: runner.state(step) for step in STEPS.values()}
-    _print_states(states, reports, given.output)
-    return int(any(state in {State.FAILED, State.NOT_RUN} for state in states.values()))
+            _write_manual(command, steps, runner)
+    states = {step: runner.state(step) for step in chosen}
+    _print_states(states, runner, given.output)
+    return int(any(state is not State.PASSED for state in states.values()))
 
 
-def _arguments() -> argparse.Namespace:
+def _parse(command: str, description: str, names: Sequence[str], arguments: Sequence[str]) -> argparse.Namespace:
     parser = argparse.ArgumentParser(
-        "./dev check-release", description=_DESCRIPTION, formatter_class=argparse.RawDescriptionHelpFormatter
+        f"./dev {command}", None, description, _EPILOG, formatter_class=argparse.RawDescriptionHelpFormatter
     )
-    parser.add_argument("names", nargs="*", metavar="STEP", help=f"any of {', '.join(STEPS)}")
+    parser.add_argument("names", nargs="*", metavar="NAME", help=f"any of {', '.join(names)}; by default all")
     parser.add_argument("--status", action="store_true", help="run nothing and write nothing")
     parser.add_argument("-o", "--output", choices=["table", "json"], default="table", help="default: %(default)s")
-    given = parser.parse_args()
-    if given.status and given.names:
-        parser.error("--status shows every step; leave out the names")
-    if unknown := [name for name in given.names if name not in STEPS]:
-        parser.error(f"no step is named {', '.join(unknown)}; there are {', '.join(STEPS)}")
+    given = parser.parse_args(arguments)
+    if unknown := [name for name in given.names if name not in names]:
+        parser.error(f"no step is named {', '.join(unknown)}; there are {', '.join(names)}")
     return given
 
 
-def _write_manual(reports: Reports) -> None:
-    results = {name: report for name, step in STEPS.items() if (report := reports.find(step)) and report.output}
+def _write_manual(command: str, steps: Sequence[Step], runner: Runner) -> None:
+    results = runner.results(steps)
     for name in ("reliability.md", "performance.md"):
         page = _MANUAL / "reference" / name
-        page.write_text(with_tables(page.read_text(), results))
-        say(f"wrote {page}")
-    if missing := len(STEPS) - len(results):
-        say(f"warning: the manual now lacks the results of {missing} of the steps; run them before you commit it")
+        renewed = with_tables(page.read_text(), command, results)
+        if renewed != page.read_text():
+            page.write_text(renewed)
+            say(f"wrote {page}")
     if "peers" in results:
         draw_charts(results["peers"].output, _MANUAL / "images")
 
 
-def _print_states(states: dict[Step, State], reports: Reports, output: str) -> None:
+def _print_states(states: Mapping[Step, State], runner: Runner, output: str) -> None:
     rows = []
     for step, state in states.items():
-        report = reports.find(step)
-        rows.append({"step": step.name, "state": state, "seconds": round(report.seconds) if report else 0})
+        report = runner.reports.find(step)
+        rows.append({"step": step.name, "state": state, "seconds": report.seconds if report else 0})
     if output == "json":
         print(json.dumps({"version": __version__, "steps": rows}, indent=1))
         return
@@ -96,7 +110,7 @@ def _print_states(states: dict[Step, State], reports: Reports, output: str) -> N
 
 if __name__ == "__main__":
     try:
-        sys.exit(main())
+        sys.exit(main(sys.argv[1], sys.argv[2:], Runner(REPOSITORY, command_of)))
     except ReleaseError as error:
         sys.exit(f"error: {error}")
     except KeyboardInterrupt:

@@ -1,16 +1,20 @@
-"""The command lines of the steps."""
+"""The command lines of the steps, and the programs that they need."""
 
 from __future__ import annotations
 
 import re
 import shutil
+import subprocess
 import sys
+from collections.abc import Collection
 from functools import cache
 from pathlib import Path
 
+import testguest.image
+import testhosts
 from controlplane.versions import cache_root
 from fivespot import __version__
-from release.programs import REPOSITORY, ReleaseError, run, say
+from release.programs import REPOSITORY, ReleaseError, require, run, say
 
 from .plan import Step, seed_of
 
@@ -23,7 +27,33 @@ def command_of(step: Step) -> list[str]:
         command.append(f"--seed={seed_of(__version__)}")
     if step.on_image_python:
         command.append(f"--python={image_python()}")
-    return ["nice", "-n", "19", *command] if step.yields_cpu else command
+    return ["nice", "-n", "19", *command] if step.simulated else command
+
+
+def require_machine(steps: Collection[Step]) -> None:
+    """Refuse at once a machine on which a step would fail an hour later.
+
+    :raises ReleaseError: root or a program is missing.
+    """
+    recipes = {step.recipe for step in steps if not step.simulated}
+    if recipes and (reason := testhosts.unavailable()):
+        raise ReleaseError(reason)
+    if "prove" in recipes:
+        require("buildah", "runc", "skopeo")
+        if reason := testguest.image.unavailable():
+            raise ReleaseError(reason)
+    if any(step.on_image_python for step in steps):
+        image_python()
+
+
+@cache
+def build_programs() -> None:
+    """Build the control plane and the test hosts, which would otherwise use up the time limits of tests.
+
+    :raises ReleaseError: a build failed.
+    """
+    if subprocess.run([REPOSITORY / "dev", "build-controlplane"], stdout=sys.stderr, check=False).returncode:
+        raise ReleaseError("./dev build-controlplane failed; its output is above")
 
 
 @cache

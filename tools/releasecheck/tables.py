@@ -12,7 +12,7 @@ from typing import Any, Final, TypeAlias
 
 from benchmarks._report import cell
 
-from .plan import STEPS
+from .plan import CHECKS, steps_of
 from .reports import Report
 
 ReportsByName: TypeAlias = Mapping[str, Report]
@@ -20,11 +20,11 @@ _Rows: TypeAlias = Iterator[Sequence[object]]
 """The heads of a table, and then its rows."""
 
 _NO_RESULT: Final = "**There is no result for this release.**"
-_MARKED_TABLE: Final = re.compile(r"^(<!-- \./dev check-release writes: (\w+) -->\n)(?:\n(?:\|.*\n)+)?", re.MULTILINE)
+_MARKED_TABLE: Final = r"(?m)^(<!-- \./dev {command} writes: (\w+) -->\n)(?:\n(?:\|.*\n)+)?"
 
 
 class _NoResultError(Exception):
-    """A table needs the step of this name, which has not run or has crashed."""
+    """A table needs the step of this name, which has no result."""
 
 
 class _Results(dict[str, Report]):
@@ -32,8 +32,8 @@ class _Results(dict[str, Report]):
         raise _NoResultError(name)
 
 
-def with_tables(page: str, reports: ReportsByName) -> str:
-    """Return a page in which every marked table is renewed. No figure of an earlier run stays.
+def with_tables(page: str, command: str, reports: ReportsByName) -> str:
+    """Renew the tables that a command writes on a page. A table of figures stays as it is until it has all results.
 
     :param reports: of the steps that have a result.
     """
@@ -43,13 +43,12 @@ def with_tables(page: str, reports: ReportsByName) -> str:
         comment, name = marked.groups()
         try:
             heads, *rows = _TABLES[name](results) if name in _TABLES else _benchmark(results[name])
-        except _NoResultError as missing:
-            heads = ["Step", "Result"]
-            rows = [[f"`{missing}`", _NO_RESULT]]
+        except _NoResultError:
+            return marked[0]
         lines = [comment, _line(heads), "|---" * len(heads) + "|", *map(_line, rows)]
         return "\n".join(lines) + "\n"
 
-    return _MARKED_TABLE.sub(renewed, page)
+    return re.sub(_MARKED_TABLE.format(command=command), renewed, page)
 
 
 def _line(values: Sequence[object]) -> str:
@@ -75,7 +74,7 @@ def _row(report: Report, label: str) -> Any:
 
 def _proofs(reports: ReportsByName) -> _Rows:
     yield "`./dev prove`", "What it checks", "Result"
-    for step in (step for step in STEPS.values() if step.recipe == "prove"):
+    for step in (step for step in steps_of(CHECKS) if step.recipe == "prove"):
         report = reports.get(step.name)
         if report is None:
             yield f"`{step}`", "See `./dev prove --help`.", _NO_RESULT

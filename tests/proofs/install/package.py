@@ -78,8 +78,8 @@ def _install_and_use(url: str, home: Path) -> str:
     user.follow("demo", _script("fivespot demo --headless --for 20s", {}))
     user.install(url, "testing")
     user.follow("provider", read_page(_PAGES / "write-a-provider.md"))
-    for page in ("write-a-controller", "operators"):
-        user.follow(page, _script(_PYTEST, python_files(_PAGES / f"{page}.md")))
+    for page in (_PAGES / "write-a-controller.md", _PAGES / "operators.md"):
+        user.follow(page.stem, _script(_PYTEST, python_files(page)))
     user.follow("new-operator", _script(_NEW_OPERATOR, {}))
     return "the demo and the provider's guide run; the tests of the operator's guides and of a new project pass"
 
