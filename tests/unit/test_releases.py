@@ -11,6 +11,7 @@ import pytest
 import yaml
 
 from compat import RECORDS, RELEASES, REPOSITORY, operations, python, read_record, schemas
+from compat.broken_joins import BrokenJoins
 from compat.fleet import Fleet
 from compat.guarded import Guarded
 from compat.public import PUBLIC, documented_names
@@ -74,7 +75,13 @@ async def other_verdicts(objects: dict) -> set[str]:
 todays_schemas = cache(partial(schemas.describe, REPOSITORY))
 todays_operations = cache(partial(operations.describe, REPOSITORY, documented_only=False))
 PARTS = ("python", "operations", "schemas", "stored")
-COURSES = {"fleet": Fleet, "servers": Servers, "guarded": Guarded, "unreachable": Unreachable}
+COURSES = {
+    "fleet": Fleet,
+    "servers": Servers,
+    "guarded": Guarded,
+    "unreachable": Unreachable,
+    "broken_joins": BrokenJoins,
+}
 
 
 def test_every_release_in_the_changelog_is_recorded_and_work_in_progress_has_a_higher_version() -> None:

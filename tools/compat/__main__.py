@@ -44,6 +44,8 @@ def main() -> None:
         records["guarded"] = import_module("compat.guarded").Guarded(checkout).record()
     if (checkout / "fivespot" / "lending" / "silence.py").exists():
         records["unreachable"] = import_module("compat.unreachable").Unreachable(checkout).record()
+    if "ScheduledMachine/v1beta1.status.host.joinBrokeOff" in records["schemas"]:
+        records["broken_joins"] = import_module("compat.broken_joins").BrokenJoins(checkout).record()
     folder.mkdir(parents=True)
     for name, record in records.items():
         lines = (f"{json.dumps(key)}: {json.dumps(value, separators=(',', ':'))}" for key, value in record.items())
