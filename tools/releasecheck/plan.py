@@ -103,7 +103,7 @@ _TIMED: Final[Stage] = (
     (_proof("ui", "tests/browser"), _benchmark("starved", on_image_python=True), _benchmark("sets")),
 )
 # The long tests keep both cores busy, and some give thousands of machines a limited time.
-_LONG_TESTS: Final[Stage] = ((_proof("long", *_LONG, selects=r"mark\.(long|alone)|support\.sweeps"),),)
+_LONG_TESTS: Final[Stage] = ((_proof("long", *_LONG, selects=r"mark\.(long|alone)|one_then_long"),),)
 # Emulation takes a whole core for each guest.
 _ON_LENT_HOSTS: Final[Stage] = (
     (_proof("deployed", *_DEPLOYED, *_GUIDE), _proof("docker", "tests/proofs/guest/docker.py", *_GUIDE)),
