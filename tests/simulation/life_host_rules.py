@@ -156,7 +156,9 @@ class _Rules:
             if began < lending.deleted:
                 yield f"was stopped at {began:.1f}, before its drain"
             return
-        last_heard = max((end for _, end in self.told & Spans([(0, began)])), default=0) - PROMPT
+        # B18.5: a host gets no later time while neither status nor the schedule has the close.
+        may_postpone = self.told - self.forgotten(until=~member.broken)
+        last_heard = max((end for _, end in may_postpone & Spans([(0, began)])), default=0) - PROMPT
         reasons = [stop.begin for stop in member.bookings.before(lending, inf) if stop.end >= last_heard]
         held_since = not Spans([(last_heard - PROMPT, began)]) - member.held
         if not held_since or lending.deleted < began:

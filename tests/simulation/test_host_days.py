@@ -59,6 +59,14 @@ def test_the_guarantees_hold_on_a_day_with_edited_addresses(seed):
     HostDay(seed, checks=False).play()
 
 
+@pytest.mark.long
+@pytest.mark.contract("B18.5")
+def test_a_host_keeps_the_time_of_a_cancelled_booking_while_its_close_is_unknown():
+    day = HostDay(8000075)
+    day.play()
+    assert day.counts["stops by the guard: deadline"] == 1
+
+
 @pytest.mark.parametrize("name", one_then_long(MUTANTS))
 def test_the_rules_detect_a_mutant(name, monkeypatch):
     broken, seed, change = MUTANTS[name]

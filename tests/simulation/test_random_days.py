@@ -63,3 +63,9 @@ def test_a_machine_that_is_deleted_just_after_a_cancelled_shutdown_may_be_replac
 @pytest.mark.contract("B7.1")
 def test_a_replacement_whose_delay_has_passed_during_a_pause_is_not_delayed_again() -> None:
     kind_of(7800133)(7800133).play()
+
+
+@pytest.mark.long
+@pytest.mark.contract("B1.24")
+def test_readiness_that_no_manager_saw_does_not_delay_a_replacement() -> None:
+    kind_of(8000016)(8000016).play()
