@@ -89,7 +89,9 @@ def table(heads: Sequence[str], rows: Iterable[Sequence[object]]) -> str:
 def current_commit() -> str:
     """Name the checkout's commit, as Markdown."""
     commit = _git("rev-parse", "--short=12", "HEAD")
-    return f"`{commit}` with local changes" if _git("status", "--porcelain") else f"`{commit}`"
+    # The release check writes its reports while further proofs run.
+    changes = _git("status", "--porcelain", ":(exclude)tests/proofs/reports")
+    return f"`{commit}` with local changes" if changes else f"`{commit}`"
 
 
 def _git(*arguments: str) -> str:
