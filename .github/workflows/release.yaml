@@ -35,6 +35,8 @@ jobs:
           sudo apt-get update
           sudo apt-get install --yes buildah debian-archive-keyring mmdebstrap skopeo
           ./dev setup
+      - name: Refuse code that has not passed the release check
+        run: ./dev check-release --status
       - name: Log in to the registry
         env:
           REGISTRY_USER: ${{ vars.RELEASE_REGISTRY_USER }}

@@ -35,11 +35,12 @@ Run the benchmarks that only measure. They take about an hour on two idle cores,
 _EPILOG = """\
 It needs root and the programs that docs/develop/releasing.md lists. It writes a report of each step to
 tests/proofs/reports, and renews its tables in docs/reference; commit both. Logs go to .cache/check-release. To try a
-step and change no file, use ./dev prove or ./dev bench.
+step and leave both alone, use ./dev prove or ./dev bench. A table of figures changes only once all its steps have run.
 
-A result is outdated by a change of the package, of the step's own code, or of a code block on a page that it reads.
+A result is outdated by a change of the package, of the step's test code, or of a code block on a page that it reads.
 
-Exit code: 0 the chosen steps have passed, 1 some have failed, are outdated or have not run, 2 wrong arguments.
+Exit code: 0 the chosen steps have passed, 1 some have failed, are outdated or have not run, 2 wrong arguments,
+130 interrupted.
 """
 _COMMANDS: Mapping[str, tuple[str, Sequence[Stage], Mapping[str, Sequence[Stage]]]] = {
     "check-release": (_CHECK_RELEASE, CHECKS, HALVES),

@@ -12,7 +12,7 @@ class Step:
     """A proof or a benchmark.
 
     :param recipe: the recipe of ``./dev`` that runs it alone.
-    :param sources: Git pathspecs of its own code.
+    :param sources: how the paths of its own code begin. What that code imports need not be listed.
     :param selects: a regular expression. Test files that match it are its own code too.
     :param on_image_python: the measured program gets the Python and the packages of the image.
     :param simulated: it needs no built program and keeps no deadline, so it may wait for the processor.
@@ -49,65 +49,58 @@ def seed_of(version: str) -> int:
 
 def _proof(command: str, *sources: str, selects: str = "", simulated: bool = False) -> Step:
     name, _, arguments = command.partition(" ")
-    return Step("prove", name, arguments, sources, selects, simulated=simulated)
+    return Step("prove", name, arguments, tuple(f"tests/{source}" for source in sources), selects, simulated=simulated)
 
 
 def _benchmark(command: str, *, on_image_python: bool = False, simulated: bool = False) -> Step:
     name, _, arguments = command.partition(" ")
-    sources = (f"benchmarks/{name}*",)
+    sources = (f"benchmarks/{name}",)
     return Step("bench", name, arguments, sources, on_image_python=on_image_python, simulated=simulated)
 
-
-_HEALTH_CHECK: Final = "tests/support/health_check.py"
-_SIMULATION: Final = ("tests/simulation", ":(exclude)*/test_*", _HEALTH_CHECK)
-_GUIDE: Final = ("tests/support/guide.py", "tests/e2e/newcomer.py", "tests/e2e/office.py")
-_GUEST: Final = ("tests/proofs/guest", ":(exclude)*/desk.py", ":(exclude)*/docker.py", "tests/support/guide.py")
-_DEPLOYED: Final = tuple(f"tests/proofs/install/{name}.py" for name in ("deployed", "flannel_upgrade", "lent_host"))
-_LONG: Final = ("tests/e2e", "tests/support/trading.py", *_GUIDE, *_SIMULATION)
 
 # These find the most, and a repair outdates every step that ran before it.
 _QUICK: Final[Stage] = (
     (
-        _proof("fuzz --for 120", "tests/proofs/fuzz", simulated=True),
-        _proof("simulation --cases 150", *_SIMULATION, simulated=True),
-        _proof("handback --cases 150", *_SIMULATION, simulated=True),
+        _proof("fuzz --for 120", "proofs/fuzz", simulated=True),
+        _proof("simulation --cases 150", "proofs/simulations.py", simulated=True),
+        _proof("handback --cases 150", "proofs/simulations.py", simulated=True),
     ),
-    (_proof("life --cases 150", *_SIMULATION, simulated=True),),
+    (_proof("life --cases 150", "proofs/simulations.py", simulated=True),),
 )
 # Test hosts keep deadlines in real time, so the last lane yields the processor while they run.
 _ON_REAL_SERVERS: Final[Stage] = (
     (
-        _proof("hosts", "tests/proofs/hosts.py", "tests/e2e/nights", _HEALTH_CHECK),
-        _proof("soak --for 600", "tests/proofs/soak"),
-        _proof("comparison", "tests/proofs/comparison"),
+        _proof("hosts", "proofs/hosts.py"),
+        _proof("soak --for 600", "proofs/soak"),
+        _proof("comparison", "proofs/comparison"),
     ),
     (
-        _proof("oldest", "tests/proofs/oldest.py"),
-        _proof("package", "tests/proofs/install/package.py"),
-        _proof("image", "tests/proofs/install/image.py", "tools/release"),
-        _proof("install", "tests/proofs/install/layouts.py"),
-        _proof("upgrade", "tests/proofs/install/upgrade.py"),
-        _proof("freezes --cases 60", "tests/proofs/freezes.py"),
+        _proof("oldest", "proofs/oldest.py"),
+        _proof("package", "proofs/install/package.py"),
+        _proof("image", "proofs/install/image.py"),
+        _proof("install", "proofs/install/layouts.py"),
+        _proof("upgrade", "proofs/install/upgrade.py"),
+        _proof("freezes --cases 60", "proofs/freezes.py"),
     ),
     (
-        _proof("haproxy --for 300", "tests/proofs/load_balancer.py"),
-        _proof("answers --cases 300", *_SIMULATION, simulated=True),
-        _proof("mutants", *_SIMULATION, simulated=True),
+        _proof("haproxy --for 300", "proofs/load_balancer.py"),
+        _proof("answers --cases 300", "proofs/simulations.py", simulated=True),
+        _proof("mutants", "proofs/simulations.py", simulated=True),
         _benchmark("night", simulated=True),
-        _proof("embedded", "tests/server", "tests/real_only.py"),
-        _proof("envtest", "tests/proofs/controller_runtime.py"),
+        _proof("embedded", "proofs/suites.py", "server/", "real_only.py"),
+        _proof("envtest", "proofs/controller_runtime.py"),
     ),
 )
 # These judge times, so nothing runs beside them.
 _TIMED: Final[Stage] = (
-    (_proof("ui", "tests/browser"), _benchmark("starved", on_image_python=True), _benchmark("sets")),
+    (_proof("ui", "proofs/suites.py", "browser/"), _benchmark("starved", on_image_python=True), _benchmark("sets")),
 )
 # The long tests keep both cores busy, and some give thousands of machines a limited time.
-_LONG_TESTS: Final[Stage] = ((_proof("long", *_LONG, selects=r"mark\.(long|alone)|one_then_long"),),)
+_LONG_TESTS: Final[Stage] = ((_proof("long", "proofs/suites.py", selects=r"mark\.(long|alone)|one_then_long"),),)
 # Emulation takes a whole core for each guest.
 _ON_LENT_HOSTS: Final[Stage] = (
-    (_proof("deployed", *_DEPLOYED, *_GUIDE), _proof("docker", "tests/proofs/guest/docker.py", *_GUIDE)),
-    (_proof("guest", *_GUEST), _proof("desk", "tests/proofs/guest/desk.py", "tests/support/guide.py")),
+    (_proof("deployed", "proofs/install/deployed.py"), _proof("docker", "proofs/guest/docker.py")),
+    (_proof("guest", "proofs/guest/proof.py"), _proof("desk", "proofs/guest/desk.py")),
 )
 
 HALVES: Final[dict[str, Sequence[Stage]]] = {

@@ -28,7 +28,9 @@ STEPS = steps_of([*CHECKS, *MEASUREMENTS])
 PAGE = "Lend a server:\n\n```sh\nkubectl apply\n```\n\nThen wait.\n\n1. Look:\n\n   ```sh\n   kubectl get\n   ```\n"
 FILES = {
     "fivespot/manager.py": "workers = 1",
-    "tests/proof.py": 'run("guides/lend.md", "server/test_named.py::test_it")',
+    "tests/proof.py": 'from rig import hosts; run("server/test_named.py::test_it")',
+    "tests/rig/hosts.py": "from .guide import PAGE",
+    "tests/rig/guide.py": 'PAGE = "guides/lend.md"',
     "tests/server/test_named.py": "assert 1",
     "tests/server/test_selected.py": 'slow("jobs.md")',
     "tests/server/test_other.py": 'quick("other.md")',
@@ -70,21 +72,23 @@ def test_every_proof_and_every_benchmark_is_a_step():
 
 
 def test_the_sources_of_every_step_exist():
-    sources = {source for step in STEPS for source in step.sources if not source.startswith(":")}
-    assert [source for source in sources if not any(REPOSITORY.glob(source))] == []
+    assert [source for step in STEPS for source in step.sources if not any(REPOSITORY.glob(f"{source}*"))] == []
 
 
-def test_a_page_is_an_input_of_each_step_whose_code_runs_its_blocks(tmp_path):
+def test_the_code_of_every_proof_and_the_pages_that_it_runs_are_inputs(tmp_path):
     # A source distribution has no Git repository.
     for folder in ("docs", "tests"):
         shutil.copytree(REPOSITORY / folder, tmp_path / folder, ignore=shutil.ignore_patterns("__pycache__", "*.png"))
     shutil.copy(REPOSITORY / "README.md", tmp_path)
     subprocess.run(["git", "init", "--quiet", tmp_path], check=True)
     blocks = [block for page in PAGES for block in command_blocks(page)]
+    unused = {str(file.relative_to(tmp_path)) for file in tmp_path.glob("tests/proofs/**/[!_]*.py")}
     for step in steps_of(CHECKS):
         files = own_files(tmp_path, step)
+        unused -= files
         pages = {str(block.page.relative_to(REPOSITORY)) for block in blocks if files.intersection(block.tests)}
         assert pages <= files, step.name
+    assert unused == {"tests/proofs/registry.py"}
 
 
 def test_releases_share_no_seeds():
@@ -113,6 +117,8 @@ def test_an_interruption_keeps_what_has_passed(checkout):
         ("fivespot/manager.py", "workers = 2", State.OUTDATED),
         ("fivespot/new.py", "", State.OUTDATED),
         ("tests/proof.py", FILES["tests/proof.py"] + "; again()", State.OUTDATED),
+        ("tests/rig/guide.py", FILES["tests/rig/guide.py"] + "; again()", State.OUTDATED),
+        ("tests/rig/unused.py", "", State.PASSED),
         ("tests/server/test_named.py", "assert 2", State.OUTDATED),
         ("tests/server/test_other.py", "slow()", State.OUTDATED),
         ("tests/server/test_other.py", "quick()", State.PASSED),
