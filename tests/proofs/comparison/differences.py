@@ -9,11 +9,12 @@ from typing import Any, Final
 
 from support.targets import CONTENT, DEFINITIONS
 
-from .transcripts import Entry
+from .transcripts import NO_ANSWER, Entry
 
 __all__ = ["difference", "known_difference", "plain"]
 
 _COST: Final = re.compile("exceeds budget|exceeding cost limit")
+_NULL_IN_LIST: Final = re.compile(r"(\[|, )null")
 _VOLATILE: Final = frozenset({"uid", "resourceVersion", "time", "creationTimestamp", "message", "namespace"})
 
 
@@ -48,11 +49,16 @@ def known_difference(embedded: Entry, real: Entry) -> str:
     if real.call.path == DEFINITIONS and (embedded.status, real.status) == (201, 422):
         costs = all(_COST.search(cause["message"]) for cause in real.body["details"]["causes"])
         return "a definition whose CEL rules could cost too much" if costs else ""
-    if real.call.content == CONTENT["json"] and real.status == 422 and embedded.status == 200:
-        tested = [step["value"] for step in real.call.body if step["op"] == "test"]
-        if "\\u" in json.dumps(tested):
-            return "a JSON patch that tests a string which it escapes differently than Go does"
-    if real.call.content == CONTENT["json"] and "from" in real.call.body[0]:
+    return _known_of_json_patch(embedded, real) if real.call.content == CONTENT["json"] else ""
+
+
+def _known_of_json_patch(embedded: Entry, real: Entry) -> str:
+    tested = [json.dumps(step["value"]) for step in real.call.body if step["op"] == "test"]
+    if (embedded.status, real.status) == (200, 422) and any("\\u" in value for value in tested):
+        return "a JSON patch that tests a string which it escapes differently than Go does"
+    if real.status == NO_ANSWER and any(map(_NULL_IN_LIST.search, tested)):
+        return "a JSON patch that tests a list with `null` in it, on which kube-apiserver panics"
+    if "from" in real.call.body[0]:
         warnings = [each for each in real.warnings if each in embedded.warnings or "unknown field" not in each]
         if not difference(embedded, replace(real, warnings=warnings)):
             return "a JSON patch that copies or moves a value just after it changed"

@@ -4,14 +4,17 @@ from __future__ import annotations
 
 import json
 from dataclasses import dataclass
+from http.client import RemoteDisconnected
 from typing import Any, Final
 
 from support.targets import DEFINITIONS, NAMESPACES, Target
 
 from .scenarios import LAST_TOKEN, LAST_VERSION, Call, RandomKind
 
-__all__ = ["Entry", "transcripts"]
+__all__ = ["NO_ANSWER", "Entry", "transcripts"]
 
+NO_ANSWER: Final = 0
+"""In place of a status code: kube-apiserver closes the connection when a handler panics."""
 _LENGTH: Final = 20
 
 
@@ -66,5 +69,10 @@ def _sequence(target: Target, kind: RandomKind, namespace: str) -> list[Entry]:
 def _send(target: Target, call: Call, version: str = "", token: str = "") -> Entry:
     body = None if call.body is None else json.dumps(call.body).replace(LAST_VERSION, version)
     query = {name: value.replace(LAST_TOKEN, token) for name, value in call.query.items()}
-    answer = target.request(call.method, call.path, body, content=call.content, accept=call.accept, query=query)
+    try:
+        answer = target.request(call.method, call.path, body, content=call.content, accept=call.accept, query=query)
+    except RemoteDisconnected:
+        if target.embedded:
+            raise
+        return Entry(call, NO_ANSWER, [], {})
     return Entry(call, answer.status, answer.warnings, answer.body)
