@@ -269,3 +269,10 @@ def test_both_servers_answer_alike_for_a_random_kind_with_two_versions(both: lis
     tally.compare(both[0][0], both[1][0], seed=17, sequences=3)
     assert not tally.failures
     assert tally.equal.total() > 60
+
+
+def test_the_comparison_outlasts_a_json_patch_on_which_the_real_server_panics(both) -> None:
+    tally = Tally()
+    tally.compare(both[0][0], both[1][0], seed=8000078, sequences=4)
+    assert not tally.failures
+    assert tally.equal.total() > 60
