@@ -73,14 +73,13 @@ _ON_REAL_SERVERS: Final[Stage] = (
         _proof("hosts", "proofs/hosts.py"),
         _proof("soak --for 600", "proofs/soak"),
         _proof("comparison", "proofs/comparison"),
+        _proof("freezes --cases 60", "proofs/freezes.py"),
     ),
     (
         _proof("oldest", "proofs/oldest.py"),
-        _proof("package", "proofs/install/package.py"),
         _proof("image", "proofs/install/image.py"),
         _proof("install", "proofs/install/layouts.py"),
         _proof("upgrade", "proofs/install/upgrade.py"),
-        _proof("freezes --cases 60", "proofs/freezes.py"),
     ),
     (
         _proof("haproxy --for 300", "proofs/load_balancer.py"),
@@ -89,6 +88,7 @@ _ON_REAL_SERVERS: Final[Stage] = (
         _benchmark("night", simulated=True),
         _proof("embedded", "proofs/suites.py", "server/", "real_only.py"),
         _proof("envtest", "proofs/controller_runtime.py"),
+        _proof("package", "proofs/install/package.py"),
     ),
 )
 # These judge times, so nothing runs beside them.
