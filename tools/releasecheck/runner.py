@@ -84,7 +84,8 @@ class Runner:
             done = subprocess.run(command, cwd=self._checkout, stdout=subprocess.PIPE, stderr=log, check=False)
             log.write(done.stdout)
         try:
-            output = json.loads(done.stdout)
+            # Reports are committed, so their paths are relative.
+            output = json.loads(done.stdout.replace(bytes(self._checkout) + b"/", b""))
         except ValueError:
             output = {}
         passed = done.returncode == 0 and bool(output)

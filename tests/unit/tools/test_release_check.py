@@ -22,6 +22,7 @@ SCRIPTS = {
     "fails": """print('{"rows": []}'); raise SystemExit(1)""",
     "crashes": "raise OSError('disk full')",
     "is-silent": "pass",
+    "names-a-file": "import json, os; print(json.dumps({'python': os.path.abspath('bin/python')}))",
 }
 PASSES = Step("bench", "passes", sources=("tests/proof.py",), selects="slow")
 STEPS = steps_of([*CHECKS, *MEASUREMENTS])
@@ -141,6 +142,12 @@ def test_a_result_counts_in_another_checkout(checkout, tmp_path_factory):
     run_lane(checkout, PASSES)
     other = shutil.copytree(checkout, tmp_path_factory.mktemp("other") / "clone", ignore=lambda *_: [".cache"])
     assert runner_of(other).state(PASSES) is State.PASSED
+
+
+def test_a_report_does_not_name_the_folder_of_its_checkout(checkout):
+    step = Step("bench", "names-a-file")
+    run_lane(checkout, step)
+    assert runner_of(checkout).reports.find(step).output == {"python": "bin/python"}
 
 
 def test_the_check_passes_only_with_both_halves_on_one_package(checkout):
