@@ -16,10 +16,9 @@ import pytest
 from structlog.testing import capture_logs
 
 from fivespot.cli.cluster import flags
-from fivespot.controllers.messages import controller, store
 from fivespot.runtime.objects import rfc3339
-from fivespot.testing.clusterapi import providers
 from fivespot.testing.virtual_time import VirtualTimeLoop
+from support.rare_timers import slow_down_timers
 from support.rig import in_memory
 
 from .lab_month import ZONE, EventfulMonth, LabMonth, june
@@ -45,10 +44,7 @@ READY_TIMEOUT = 30 * MINUTE
 
 def play(month, monkeypatch):
     """Play the month, and return what ``fivespot report`` then says."""
-    # At their usual pace, these three timers would be most of the work.
-    monkeypatch.setattr(controller, "_LOOK_SECONDS", 60.0)
-    monkeypatch.setattr(store, "REPORT_INTERVAL", timedelta(hours=6))
-    monkeypatch.setattr(providers, "_JOIN_AGAIN", 1000.0)
+    slow_down_timers(monkeypatch)
 
     async def connect(**_):
         return replace(month.cluster.connect("cli"), namespace="default")

@@ -5,6 +5,7 @@ from datetime import date, timedelta
 import pytest
 
 from fivespot.schedule.market.catalog import Catalog
+from support.rare_timers import slow_down_timers
 from support.trading import closure, example, gated_example
 
 from .trading_floor import local, trading_floor
@@ -35,8 +36,10 @@ def assert_lent_in(windows, floor):
         assert closes - 8 * MINUTE < gone <= closes
 
 
-async def play(first, last):
+async def play(first, last, monkeypatch):
     """Run the example from noon of one trading day to noon of another."""
+    if last - first > 7 * DAY:
+        slow_down_timers(monkeypatch)
     async with trading_floor(f"{first} 12:00", example()) as floor:
         await floor.until(f"{last} 12:00")
     starts, ends = zip(*times_on_the_floor(first, last), strict=True)
@@ -56,15 +59,15 @@ async def play(first, last):
         pytest.param(date(2027, 3, 1), date(2027, 4, 1), id="the month of March"),
     ],
 )
-async def test_the_rack_is_lent_only_outside_trading_without_a_message_or_a_warning(first, last):
-    assert (await play(first, last)).warnings == set()
+async def test_the_rack_is_lent_only_outside_trading_without_a_message_or_a_warning(first, last, monkeypatch):
+    assert (await play(first, last, monkeypatch)).warnings == set()
 
 
 @pytest.mark.costly
-async def test_the_rack_is_back_for_every_session_after_the_end_of_the_data():
+async def test_the_rack_is_back_for_every_session_after_the_end_of_the_data(monkeypatch):
     first, last = date(2028, 12, 28), date(2029, 1, 9)
     assert first < Catalog().get("XNYS").last < last
-    assert (await play(first, last)).warnings == {"CalendarProvisional"}
+    assert (await play(first, last, monkeypatch)).warnings == {"CalendarProvisional"}
 
 
 @pytest.mark.costly

@@ -3,16 +3,14 @@
 from __future__ import annotations
 
 from contextlib import AsyncExitStack, asynccontextmanager
-from datetime import timedelta
 
 import pytest
 
 from fivespot.api import names
-from fivespot.controllers.messages import controller, store
-from fivespot.testing.clusterapi import providers
 from support.health_check import health_check
 from support.messages import lent_with_messages
 from support.nights import SCHEDULES, SSH
+from support.rare_timers import slow_down_timers
 
 pytestmark = [pytest.mark.virtual_time, pytest.mark.contract("G11.2")]
 
@@ -22,9 +20,7 @@ DAY = 24 * HOUR
 
 @pytest.fixture(autouse=True)
 def rare_timers(monkeypatch):
-    monkeypatch.setattr(controller, "_LOOK_SECONDS", 60.0)
-    monkeypatch.setattr(store, "REPORT_INTERVAL", timedelta(hours=6))
-    monkeypatch.setattr(providers, "_JOIN_AGAIN", 1000.0)
+    slow_down_timers(monkeypatch)
 
 
 @asynccontextmanager
