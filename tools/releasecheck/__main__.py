@@ -27,7 +27,8 @@ Each half builds what it needs, so they may run on different machines.
   ./dev check-release --status      run nothing, and show whether both halves have passed on this code
 """
 _MEASURE = """\
-Run the benchmarks that only measure. They take about an hour on two idle cores, and are no part of the release check.
+Run the benchmarks that only measure. They take about 35 minutes on two idle cores, not counting the builds.
+They are no part of the release check.
 
   ./dev measure          run those that have no result for this code; also after an interruption
   ./dev measure peers    run this one, even if it has a result
