@@ -56,7 +56,7 @@ test *ARGS:
     @{{ just }} _beside-lint {{ just }} _tests "$@"
     @PYTHONPATH="$PYTHONPATH:tests" python -m support.contract_page
 
-# The costly tests, and those on a real control plane, Cluster API and node: about half an hour once built; arguments go to pytest
+# The costly tests, and those on a real control plane, Cluster API and node: about 45 minutes once built; arguments go to pytest
 test-real *ARGS: build-controlplane
     @pytest --server real -m "(server or programs or costly) and not alone" -n {{ server_jobs }} {{ by_file }} "$@"
 
@@ -109,7 +109,7 @@ coverage *ARGS:
 prove *ARGS:
     @PYTHONPATH="$PYTHONPATH:tests" exec nice python -m proofs "$@"
 
-# Build the control plane, Cluster API, a Go client, Chromium and, as root, test hosts once per machine (about 18 minutes; nothing when they are there)
+# Build the control plane, Cluster API, a Go client, Chromium and, as root, test hosts once per machine (about 20 minutes; nothing when they are there)
 build-controlplane:
     @python -m controlplane build
     @python -m testhosts
