@@ -118,11 +118,19 @@ def test_what_is_locked_satisfies_what_the_package_asks_for() -> None:
     project = tomllib.loads((ROOT / "pyproject.toml").read_text())["project"]
     extras: dict[str, list[str]] = project["optional-dependencies"]
     # The image has what the manager and the command line need; the rest is for those who develop.
-    for lock, chosen in (("runtime.txt", ("uvloop",)), ("dev.txt", tuple(extras))):
+    for lock, chosen in (("runtime.txt", ("uvloop",)), ("demo.txt", ("demo",)), ("dev.txt", tuple(extras))):
         asked = [*project["dependencies"], *(name for extra in chosen for name in extras[extra])]
         names = {re.split(r"[<>=~!\[; ]", requirement, maxsplit=1)[0] for requirement in asked}
         locked = set(re.findall(r"^([a-z0-9._-]+)==", (ROOT / "requirements" / lock).read_text(), re.MULTILINE))
         assert names <= locked, lock
+
+
+def test_the_tests_replace_no_package_under_a_running_demo() -> None:
+    demo, dev = (
+        set(re.findall(r"^\S+==\S+", (ROOT / "requirements" / lock).read_text(), re.MULTILINE))
+        for lock in ("demo.txt", "dev.txt")
+    )
+    assert demo < dev, "run ./dev lock"
 
 
 @pytest.mark.parametrize(
