@@ -11,7 +11,7 @@ import subprocess
 import sys
 import tarfile
 import tempfile
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from functools import partial
 from pathlib import Path
 
@@ -20,6 +20,7 @@ from controlplane.build import Say, build_once, build_scheduler, say_to_stderr
 from controlplane.clusterapi import KUBEADM, cluster_api_manifests, replaces_api
 from controlplane.versions import cache_root
 
+from .containerd import build_containerd, containerd_version
 from .flanneld import FLANNEL, build_flanneld
 
 KUBELET = "1.34.3"
@@ -89,7 +90,8 @@ def host_programs(say: Say = say_to_stderr) -> Path:
     """Return the folder with ``bin``, ``lib``, ``cni``, ``systemd`` and ``image.tar``, filling it if necessary."""
     what = f"the programs of test hosts from Debian's packages and conda-forge (kubelet {KUBELET})"
     image = _installed()
-    install = partial(_install, image, build_flanneld(say))
+    built = [build_flanneld(say), *(build_containerd(version, say) if (version := containerd_version()) else ())]
+    install = partial(_install, image, built)
     return build_once(image, what, "half a minute", install, lock="hosts", say=say).parent
 
 
@@ -111,11 +113,12 @@ def node_js(say: Say = say_to_stderr) -> Path:
 
 def _installed() -> Path:
     """Return the file that is written last. Another choice of programs gets another folder."""
-    choice = hashlib.sha256(repr((_PACKAGES, _KUBERNETES_PROGRAMS, FLANNEL, _APPLETS, IMAGE)).encode()).hexdigest()[:8]
-    return cache_root() / f"hosts-{KUBELET}-{choice}" / "image.tar"
+    choice = repr((_PACKAGES, _KUBERNETES_PROGRAMS, FLANNEL, containerd_version(), _APPLETS, IMAGE))
+    return cache_root() / f"hosts-{KUBELET}-{hashlib.sha256(choice.encode()).hexdigest()[:8]}" / "image.tar"
 
 
-def _install(image: Path, flanneld: Path) -> None:
+def _install(image: Path, built: Sequence[Path]) -> None:
+    """Fill the folder of ``image``. Programs that were built replace those of the same name in a package."""
     target = image.parent
     with tempfile.TemporaryDirectory(prefix="new-", dir=target) as name:
         scratch = Path(name)
@@ -124,8 +127,8 @@ def _install(image: Path, flanneld: Path) -> None:
             "micromamba", "create", "--yes", "--prefix", conda, "--channel", "conda-forge", f"kubernetes-node={KUBELET}"
         )
         wanted = {f"bin/{name}": conda / "bin" / name for name in _KUBERNETES_PROGRAMS}
-        wanted["bin/flanneld"] = flanneld
         wanted |= {path: _find(debian, Path(path).name) for paths in _PACKAGES.values() for path in paths}
+        wanted |= {f"bin/{program.name}": program for program in built}
         # From release 255 on, systemd starts services through this program.
         wanted |= {f"systemd/{file.name}": file for file in debian.glob("usr/lib/systemd/systemd-executor")}
         for pattern in _LIBRARIES:
