@@ -29,7 +29,7 @@ default:
 setup:
     @./dev setup
 
-# Run a demo of the whole system in one process (--headless --for 40s for scripts)
+# Run a demo of the whole system in one process (--scenario lab --headless --for 90s for scripts)
 demo *ARGS:
     @exec fivespot demo "$@"
 
@@ -42,7 +42,7 @@ docs *ARGS:
     @python tests/support/doc_commands.py
     @exec python -m docsite "$@"
 
-# Lint and the pure tests, in under a minute; with a PATH, the tests in it
+# Lint and the pure tests, in under a minute; with a PATH, the tests in it (--programs adds the costly ones)
 quick *ARGS:
     #!/usr/bin/env bash
     set -euo pipefail
@@ -51,13 +51,14 @@ quick *ARGS:
     done
     exec {{ just }} _beside-lint pytest -q {{ pure }} {{ sweeps }} "$@"
 
-# Lint and the fast tests, which need no build and no root, in 7 to 17 minutes; arguments go to pytest
+# Lint and the fast tests, which need no build and no root, in 7 minutes; arguments go to pytest
 test *ARGS:
     @{{ just }} _beside-lint {{ just }} _tests "$@"
     @PYTHONPATH="$PYTHONPATH:tests" python -m support.contract_page
 
 # The costly tests, and those on a real control plane, Cluster API and node: about 45 minutes once built; arguments go to pytest
 test-real *ARGS: build-controlplane
+    @python -m compileall -qq -j 0 fivespot tools
     @pytest --server real -m "(server or programs or costly) and not alone" -n {{ server_jobs }} {{ by_file }} "$@"
 
 # Run the demo and the daily commands on the lowest dependencies that pyproject.toml allows; needs Python 3.11
@@ -109,7 +110,7 @@ coverage *ARGS:
 prove *ARGS:
     @PYTHONPATH="$PYTHONPATH:tests" exec nice python -m proofs "$@"
 
-# Build the control plane, Cluster API, a Go client, Chromium and, as root, test hosts once per machine (about 20 minutes; nothing when they are there)
+# Install or build the control plane, Cluster API, Chromium and, as root, test hosts once per machine (about 10 minutes; nothing when they are there)
 build-controlplane:
     @python -m controlplane build
     @python -m testhosts
@@ -189,6 +190,7 @@ fmt:
 lock *ARGS:
     uv pip compile {{ compile }} pyproject.toml --extra messages --extra tls --extra uvloop -o requirements/runtime.txt "$@"
     uv pip compile {{ compile }} pyproject.toml requirements/dev.in --all-extras -c requirements/runtime.txt -o requirements/dev.txt "$@"
+    uv pip compile {{ compile }} pyproject.toml requirements/build.in --extra demo -c requirements/dev.txt -o requirements/demo.txt "$@"
     uv pip compile {{ compile }} pyproject.toml requirements/lowest.in --all-extras --resolution lowest-direct --upgrade -o requirements/lowest.txt
     uv pip compile {{ compile }} requirements/build.in -c requirements/dev.txt -o requirements/build.txt "$@"
     uv pip compile {{ compile }} requirements/go.in -o requirements/go.txt "$@"

@@ -32,11 +32,13 @@ from harness import ManagerProcess, install
 from support import make_namespace, no_skips
 from support.busy_machine import PatientLoop, overload
 from support.cluster import empty_namespace
+from support.collect_once import CollectOnce
 from support.contract_page import ContractMarks
 from support.embedded import RealOnly, ServedControlPlane
 from support.folder_scheduler import FolderScheduling
 from support.log_folder import begin_run, log_folder, worker_name
-from support.selection import Selection, has_programs, on_embedded
+from support.selection import Selection, has_programs, on_embedded, tolerates_load
+from support.slowest_files import SlowestFiles
 
 REPOSITORY = Path(__file__).resolve().parents[1]
 OWN_CRDS = REPOSITORY / "manifests" / "crds"
@@ -55,11 +57,12 @@ def pytest_addoption(parser: pytest.Parser) -> None:
     """Add this repository's options to pytest's."""
     group = parser.getgroup("fivespot", "fivespot's own tests")
     group.addoption("--server", choices=("real", "embedded"), default="embedded", help="the API server (embedded)")
-    group.addoption("--programs", action="store_true", help="also tests that need built programs, as --server real")
+    group.addoption("--programs", action="store_true", help="also the costly tests, and those with built programs")
     group.addoption("--long", action="store_true", help="also what takes long on the chosen server")
     group.addoption("--no-skips", action="store_true", help="a test that would be skipped fails, as in CI")
     group.addoption("--contract", metavar="ID[,ID]", help="only tests of these rules of docs/reference/contract.md")
     group.addoption("--contract-report", metavar="FILE", help="write which tests prove which rule, as JSON")
+    group.addoption("--slowest-files", type=int, default=0, metavar="N", help="print the N files that took longest")
     group.addoption("--order-seed", type=int, default=1, metavar="N", help="the order of files, and of their tests")
 
 
@@ -68,13 +71,13 @@ def pytest_configure(config: pytest.Config) -> None:
     """Register this repository's plugins."""
     gc.set_threshold(_COLLECT_AFTER)
     config.pluginmanager.register(Selection(), "selection")
+    config.pluginmanager.register(CollectOnce(config))
+    if count := config.getoption("--slowest-files"):
+        config.pluginmanager.register(SlowestFiles(count))
     marks = ContractMarks(config.getoption("--contract"), config.getoption("--contract-report"))
     config.pluginmanager.register(marks, "contract-marks")
     if config.getoption("--no-skips"):
         config.pluginmanager.register(no_skips)
-    if on_embedded(config):
-        # A limit that tells two behaviours apart keeps its value on the real server, and in virtual time.
-        harness.wait.slowdown = overload
     if not has_programs(config):
         # A test that lacks its marker then fails on every machine, not only on those that have built nothing.
         os.environ[NO_PROGRAMS] = "1"
@@ -98,7 +101,13 @@ def pytest_asyncio_loop_factories(item: pytest.Item) -> dict[str, type[VirtualTi
 @pytest.hookimpl(trylast=True, specname="pytest_asyncio_loop_factories")
 def pytest_patient_loop(item: pytest.Item) -> dict[str, type[PatientLoop]] | None:
     """Run the other async tests on a loop that a busy machine does not disturb, unless their folder chooses one."""
-    return {"asyncio": PatientLoop} if on_embedded(item.config) else None
+    return {"asyncio": PatientLoop} if tolerates_load(item) else None
+
+
+@pytest.hookimpl(tryfirst=True)
+def pytest_runtest_setup(item: pytest.Item) -> None:
+    """Stretch the limits of waits with the machine's load."""
+    harness.wait.slowdown = overload if tolerates_load(item) else lambda: 1.0
 
 
 def pytest_collection_finish(session: pytest.Session) -> None:

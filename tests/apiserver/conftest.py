@@ -3,27 +3,16 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
-from pathlib import Path
 
 import pytest
 
-from controlplane import kubernetes_version
-from fivespot.apiserver import VERSION
 from support.targets import DEFINITIONS, NAMESPACES, EmbeddedServer, Target, embedded_target, real_target
 
-
-def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
-    """Skip the tests when another release is chosen for the real server: its messages differ."""
-    minor = VERSION.removeprefix("v").rpartition(".")[0]
-    if kubernetes_version().rpartition(".")[0] == minor:
-        return
-    skipped = pytest.mark.skip(reason=f"the embedded server is as Kubernetes {minor}")
-    for item in items:
-        if Path(__file__).parent in item.path.parents and item.get_closest_marker("server"):
-            item.add_marker(skipped)
+# The embedded server is compared with the release that it implements, since the messages of others differ.
+REAL = pytest.param("real", marks=[pytest.mark.server, pytest.mark.newest])
 
 
-@pytest.fixture(scope="session", params=["embedded", pytest.param("real", marks=pytest.mark.server)])
+@pytest.fixture(scope="session", params=["embedded", REAL])
 def target(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFactory) -> Iterator[Target]:
     """The embedded or the real server."""
     if request.param == "real":

@@ -16,6 +16,8 @@ from proofs.comparison.differences import plain
 from proofs.comparison.proof import Tally
 from support.targets import Answer, Defined, EmbeddedServer, Target, embedded_target, real_target
 
+pytestmark = pytest.mark.newest
+
 EXAMPLES = int(os.environ.get("FIVESPOT_COMPARISONS", "12"))
 SPEC = {
     "type": "object",

@@ -20,7 +20,7 @@ from fivespot.apiserver import ApiRequest, ApiResponse, Handler
 from support.targets import DEFINITIONS, NAMESPACES, EmbeddedServer, Target, embedded_target
 
 # The program is built with the real server. The first test waits for that server, and for the program.
-pytestmark = pytest.mark.server
+pytestmark = [pytest.mark.server, pytest.mark.newest]
 
 Json = dict[str, Any]
 

@@ -13,7 +13,7 @@ from controlplane import build, kubernetes_version
 from support.targets import NAMESPACES, EmbeddedServer, Target, config_map, definition, embedded_target, real_target
 
 # kubectl is built with the real server.
-pytestmark = pytest.mark.server
+pytestmark = [pytest.mark.server, pytest.mark.newest]
 
 GROUP = "kubectl.example.com"
 SPEC = {

@@ -20,6 +20,8 @@ from support.environment import POLL, Environment
 from support.rig import Rig
 from support.transcript import DOCS
 
+pytestmark = pytest.mark.newest
+
 FLEET = ("--controllers=scheduledcapacity,scheduledmachineset", "--require-admission-policy")
 PATIENT = "3m"
 

@@ -2,13 +2,10 @@
 
 from __future__ import annotations
 
-import tempfile
 from collections.abc import Sequence
-from pathlib import Path
 
-from controlplane.build import Binaries
-from controlplane.versions import DEFAULT_CLUSTER_API, DEFAULT_KUBERNETES
-from release.programs import GoProgram, ReleaseError, helm
+from controlplane.versions import DEFAULT_CLUSTER_API
+from release.programs import ReleaseError, helm
 
 from .proof import Budget, Proof, Result
 from .pytest_run import run_pytest
@@ -56,15 +53,13 @@ _CLUSTER_API_TESTS = (
 
 
 def oldest(budget: Budget) -> Result:
-    """Install the old programs unless they are cached, and run the tests. Those build Cluster API themselves."""
-    with tempfile.TemporaryDirectory(prefix="fivespot-oldest-") as assets:
-        try:
-            _link_control_plane(Path(assets))
-            helm(_HELM).find()
-        except ReleaseError as error:
-            return Result([], [str(error)])
-        server = _run(_SERVER_TESTS, assets, cluster_api=DEFAULT_CLUSTER_API, jobs=budget.jobs)
-        lending = _run(_CLUSTER_API_TESTS, assets, cluster_api=_CLUSTER_API, jobs=1)
+    """Install the old Helm unless it is cached, and run the tests. Those provide the other programs themselves."""
+    try:
+        helm(_HELM).find()
+    except ReleaseError as error:
+        return Result([], [str(error)])
+    server = _run(_SERVER_TESTS, cluster_api=DEFAULT_CLUSTER_API, jobs=budget.jobs)
+    lending = _run(_CLUSTER_API_TESTS, cluster_api=_CLUSTER_API, jobs=1)
     facts = [
         ("Kubernetes", _KUBERNETES),
         ("Cluster API", _CLUSTER_API),
@@ -79,25 +74,14 @@ def oldest(budget: Budget) -> Result:
     return Result(facts, [*server.failures, *lending.failures], summary=summary)
 
 
-def _run(tests: Sequence[str], assets: str, *, cluster_api: str, jobs: int) -> Result:
+def _run(tests: Sequence[str], *, cluster_api: str, jobs: int) -> Result:
     paths = [f"tests/{test}" for test in tests]
     return run_pytest(
         [*paths, "-q", "--server=real", "--long", "-n", str(jobs), "--dist=loadfile"],
-        KUBEBUILDER_ASSETS=assets,
         FIVESPOT_KUBERNETES_VERSION=_KUBERNETES,
         FIVESPOT_CLUSTER_API_VERSION=cluster_api,
         FIVESPOT_HELM_VERSION=_HELM,
     )
-
-
-def _link_control_plane(assets: Path) -> None:
-    """Fill a folder for ``KUBEBUILDER_ASSETS`` from conda-forge, which saves the build of Kubernetes."""
-    api_server = GoProgram("kube-apiserver", _KUBERNETES, "kubernetes-server", "").find()
-    kubectl = GoProgram("kubectl", _KUBERNETES, "kubernetes-client", "").find()
-    # Every release runs on the same etcd. If it is not built yet, the link leads nowhere and the tests build one.
-    etcd = Binaries.of(DEFAULT_KUBERNETES).etcd
-    for program in (api_server, api_server.with_name("kube-controller-manager"), kubectl, etcd):
-        (assets / program.name).symlink_to(program)
 
 
 OLDEST = Proof(

@@ -12,6 +12,7 @@ from .guest.proof import guest
 from .hosts import hosts
 from .install import DEPLOYED, IMAGE, INSTALL, PACKAGE, UPGRADE
 from .load_balancer import load_balancer
+from .newest import NEWEST
 from .oldest import OLDEST
 from .proof import Proof
 from .simulations import answers, handback, life, mutants, simulation
@@ -125,6 +126,7 @@ PROOFS = (
         1200.0,
     ),
     OLDEST,
+    NEWEST,
     IMAGE,
     INSTALL,
     UPGRADE,

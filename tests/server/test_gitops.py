@@ -98,6 +98,7 @@ BY_GRADE = {
 @pytest.mark.contract("B4.9")
 @pytest.mark.programs
 @pytest.mark.parametrize("resource", LENDABLE, ids=lambda resource: resource.kind)
+@pytest.mark.newest
 def test_both_checks_give_the_verdict_of_every_other_view(checks: HealthChecks, resource: Resource) -> None:
     rng, head = random.Random(1), {"apiVersion": resource.api_version, "kind": resource.kind}
     statuses = [random_status(rng, LENDABLE[resource], generation=2) for _ in range(600)]
@@ -117,6 +118,7 @@ def first_examples(namespace: str) -> list[Json]:
 
 @pytest.mark.contract("C9")
 @pytest.mark.programs
+@pytest.mark.newest
 def test_an_object_that_no_controller_has_seen_is_in_progress_and_a_script_can_give_its_verdict(
     own_control_plane: Callable[..., ControlPlane], checks: HealthChecks
 ) -> None:
@@ -166,6 +168,7 @@ def test_helm_waits_for_a_controller(own_control_plane: Callable[..., ControlPla
 
 @pytest.mark.usefixtures("manager")
 @pytest.mark.programs
+@pytest.mark.newest
 def test_health_follows_a_machine_and_its_schedule(api: Api, namespace: str, checks: HealthChecks) -> None:
     def health(kind: tuple[str, str], reason: str, condition: str = "Ready", name: str = "web") -> tuple[str, str]:
         def reported() -> Json:
@@ -210,6 +213,7 @@ def test_health_follows_a_machine_and_its_schedule(api: Api, namespace: str, che
 
 
 @pytest.mark.programs
+@pytest.mark.newest
 async def test_health_follows_a_set(fivespot_cluster, checks: HealthChecks) -> None:
     def health() -> tuple[str, str]:
         obj = {"apiVersion": SETS.api_version, "kind": SETS.kind, **rig.probe.checker.objects(SETS)[0]}
@@ -287,6 +291,7 @@ LATE = ("Degraded", "failed", "in progress")
 
 @pytest.mark.contract("B4.9")
 @pytest.mark.programs
+@pytest.mark.newest
 async def test_machines_sets_and_capacities_have_one_health_for_one_state(trio: Trio) -> None:
     rig = trio.rig
     assert await trio.health() == PROGRESSING, "there is no schedule"
@@ -329,6 +334,7 @@ async def test_machines_sets_and_capacities_have_one_health_for_one_state(trio: 
 
 @pytest.mark.contract("B4.9")
 @pytest.mark.programs
+@pytest.mark.newest
 async def test_a_set_has_the_health_of_its_member(trio: Trio) -> None:
     def pause(value: str | None) -> Json:
         return {"annotations": {names.ANNOTATION_PAUSED: value}}

@@ -7,13 +7,13 @@ from typing import Final
 
 import pytest
 
-from controlplane import ApiError, KubectlFailed
+from controlplane import ApiError, KubectlFailed, on_newest_kubernetes
 from fivespot.runtime import FivespotError
 from real_only import LONG, REAL_ONLY, REAL_TIME
 from release.programs import ReleaseError
 from support.embedded import RealOnly
 
-__all__ = ["Selection", "has_programs", "on_embedded"]
+__all__ = ["Selection", "has_programs", "on_embedded", "tolerates_load"]
 
 _SERVER_FIXTURES: Final = {"control_plane", "session_control_plane", "module_control_plane", "own_control_plane"}
 _MISSING: Final = (RealOnly, ApiError, FivespotError, KubectlFailed, ReleaseError, pytest.fail.Exception)
@@ -28,6 +28,11 @@ def on_embedded(config: pytest.Config) -> bool:
 def has_programs(config: pytest.Config) -> bool:
     """Whether tests may use programs that have to be built or fetched."""
     return bool(config.getoption("--programs")) or not on_embedded(config)
+
+
+def tolerates_load(item: pytest.Item) -> bool:
+    """Whether a test's limits may stretch. On the real server, a limit may tell two behaviours apart."""
+    return on_embedded(item.config) or _is_serverless(item)
 
 
 class Selection:
@@ -57,6 +62,8 @@ class Selection:
         config, long = item.config, bool(item.config.getoption("--long"))
         if (item.get_closest_marker("programs") or item.get_closest_marker("costly")) and not has_programs(config):
             return False
+        if item.get_closest_marker("newest") and has_programs(config) and not on_newest_kubernetes():
+            return False
         if not on_embedded(config) or not item.get_closest_marker("server"):
             return long or not item.get_closest_marker("long")
         if not _is_in(item, "server") or not _fixtures(item) & _SERVER_FIXTURES:
@@ -81,8 +88,11 @@ def _rank(item: pytest.Item) -> tuple[bool, ...]:
 
     What takes longest must not come last, when the other workers have nothing left to do.
     """
-    serverless = _is_in(item, "unit") or _is_in(item, "simulation")
-    return not _is_in(item, "e2e"), not serverless, not item.get_closest_marker("first")
+    return not _is_in(item, "e2e"), not _is_serverless(item), not item.get_closest_marker("first")
+
+
+def _is_serverless(item: pytest.Item) -> bool:
+    return _is_in(item, "unit") or _is_in(item, "simulation")
 
 
 def _fixtures(item: pytest.Item) -> set[str]:

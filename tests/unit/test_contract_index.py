@@ -21,7 +21,7 @@ REPOSITORY = Path(__file__).resolve().parents[2]
 @pytest.fixture
 def tests_by_rule(pytestconfig: pytest.Config, tmp_path: Path) -> dict[str, list[str]]:
     """The tests of each rule: from this run if it collected every test, else from a collection of their own."""
-    partial = any(pytestconfig.getoption(name) for name in ("ignore", "ignore_glob", "deselect", "lf"))
+    partial = any(pytestconfig.getoption(name) for name in ("ignore", "ignore_glob", "deselect", "lf", "markexpr"))
     if pytestconfig.args == pytestconfig.getini("testpaths") and not partial:
         return pytestconfig.pluginmanager.get_plugin("contract-marks").tests
     report = tmp_path / "rows.json"

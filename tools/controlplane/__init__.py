@@ -1,4 +1,4 @@
-"""A real Kubernetes control plane for tests, built from Go modules on a machine that has none."""
+"""A real Kubernetes control plane for tests, installed or built on a machine that has none."""
 
 from .api import Api, ApiError
 from .audit import AuditLog, select, tally
@@ -12,7 +12,7 @@ from .gotool import GoUnavailable
 from .ports import free_ports
 from .process import ControlPlaneFailed
 from .server import ControlPlane, KubectlFailed
-from .versions import cluster_api_version, kubernetes_version
+from .versions import cluster_api_version, kubernetes_version, on_newest_kubernetes
 
 __all__ = [
     "CONTROLLER_RUNTIME",
@@ -38,6 +38,7 @@ __all__ = [
     "free_ports",
     "kubernetes_version",
     "machine_crds",
+    "on_newest_kubernetes",
     "read_crds",
     "select",
     "stand_in_crds",

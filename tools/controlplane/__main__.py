@@ -23,6 +23,7 @@ from . import (
     cluster_api_crds,
     cluster_api_version,
     kubernetes_version,
+    on_newest_kubernetes,
 )
 from . import read_crds as read_crds_of
 from .build import say_to_stderr
@@ -37,9 +38,9 @@ def main(arguments: list[str] | None = None) -> int:
         prog="./dev controlplane",
         description="Starts a real Kubernetes control plane on loopback, with the CRDs of fivespot and Cluster API "
         "and stand-in providers, and runs it until Ctrl-C. Nothing is left behind. The first start on a machine "
-        "builds it, which takes about 15 minutes on two cores; later ones take about 4 seconds. The environment "
-        "variables FIVESPOT_KUBERNETES_VERSION and FIVESPOT_CLUSTER_API_VERSION choose other releases, and "
-        "KUBEBUILDER_ASSETS names a folder with programs that need not be built.",
+        "installs it, which takes a few minutes on two cores, or 15 without micromamba. Later ones take about 4 "
+        "seconds. The environment variables FIVESPOT_KUBERNETES_VERSION and FIVESPOT_CLUSTER_API_VERSION choose other "
+        "releases, and KUBEBUILDER_ASSETS names a folder with programs that need not be built.",
     )
     parser.add_argument("command", nargs="?", choices=["run", "build"], default="run", help="default: run")
     parser.add_argument("--kubeconfig", type=Path, metavar="FILE", help="where to write the administrator's kubeconfig")
@@ -53,12 +54,7 @@ def main(arguments: list[str] | None = None) -> int:
         version = kubernetes_version()
         cluster_api_version()
         if options.command == "build":
-            build(version)
-            cluster_api_crds()
-            build_cluster_api()
-            build_clusterctl()
-            build_go_program()
-            build_go_program(FLUX_SYNC)
+            _build(version)
             return 0
         return _run(
             version,
@@ -72,6 +68,17 @@ def main(arguments: list[str] | None = None) -> int:
         return 2
     except KeyboardInterrupt:
         return 130
+
+
+def _build(version: str) -> None:
+    build(version)
+    cluster_api_crds()
+    build_cluster_api()
+    build_clusterctl()
+    if on_newest_kubernetes():
+        # These link the libraries of that release, most of which its own build has compiled.
+        build_go_program()
+        build_go_program(FLUX_SYNC)
 
 
 def _run(version: str, kubeconfig: Path | None, *, keep: bool, crds: bool, cluster_api: bool) -> int:

@@ -1,4 +1,7 @@
-"""Builds kube-apiserver, kube-controller-manager, kubectl and etcd from their Go modules, once per machine.
+"""Provides the programs of a control plane, once per machine.
+
+Kubernetes comes from conda-forge if that has the release, and is compiled otherwise. etcd is always compiled, because
+conda-forge's is too old.
 
 ``k8s.io/kubernetes`` is served as a Go module, but its go.mod replaces its staging modules by path, and replacements
 of a dependency are ignored. So a main module is generated that requires it and replaces each staging module by the
@@ -15,7 +18,7 @@ import subprocess
 import sys
 import tempfile
 import time
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from functools import partial
 from pathlib import Path
@@ -28,6 +31,14 @@ from .versions import ETCD, cache_root, envtest_assets, kubernetes_version, rele
 MINIMUM_GO = (1, 26)
 
 Say = Callable[[str], None]
+
+_CONTROL_PLANE = ("kube-apiserver", "kube-controller-manager", "kubectl")
+_COMPILE_TIMES = {
+    "kube-apiserver": "10 minutes",
+    "kube-controller-manager": "three minutes",
+    "kubectl": "a minute",
+    "kube-scheduler": "a minute",
+}
 
 
 class BuildFailed(RuntimeError):
@@ -46,39 +57,15 @@ class Binaries:
     @classmethod
     def of(cls, version: str) -> Binaries:
         """Return the paths of a release's programs, built or not."""
-        return cls(*(_program(version, step.name) for step in STEPS))
-
-    def present(self) -> bool:
-        """Whether nothing remains to be built."""
-        return all(
-            path.is_file() for path in (self.kube_apiserver, self.kube_controller_manager, self.kubectl, self.etcd)
-        )
-
-
-@dataclass(frozen=True)
-class _Step:
-    name: str
-    module: str
-    package: str
-    usually: str
-
-
-STEPS = (
-    _Step("kube-apiserver", "kubernetes", "k8s.io/kubernetes/cmd/kube-apiserver", "5 minutes"),
-    _Step(
-        "kube-controller-manager", "kubernetes", "k8s.io/kubernetes/cmd/kube-controller-manager", "a minute and a half"
-    ),
-    _Step("kubectl", "kubernetes", "k8s.io/kubernetes/cmd/kubectl", "half a minute"),
-    _Step("etcd", "etcd", "go.etcd.io/etcd/server/v3", "20 seconds"),
-)
+        return cls(*(_program(version, name) for name in (*_CONTROL_PLANE, "etcd")))
 
 
 def _program(version: str, name: str) -> Path:
-    """Prefer envtest's program. Its assets lack kube-controller-manager, which is built in the same release."""
+    """Prefer envtest's program. Its assets lack the controller manager and the scheduler, which come from the cache."""
     assets = envtest_assets()
     if assets and version == kubernetes_version() and (assets / name).is_file():
         return assets / name
-    return release_dir(version) / "bin" / name
+    return release_dir(f"etcd-{ETCD}" if name == "etcd" else version) / "bin" / name
 
 
 def say_to_stderr(line: str) -> None:
@@ -96,53 +83,72 @@ def build(version: str, say: Say = say_to_stderr) -> Binaries:
         GoUnavailable: there is no Go compiler and none could be installed.
     """
     binaries = Binaries.of(version)
-    if binaries.present():
-        return binaries
-    with locked(cache_root() / f"build-{version}.lock", say):
-        _build_missing(version, say)
+    _provide(version, _CONTROL_PLANE, say)
+    build_once(
+        binaries.etcd, f"etcd {ETCD}", "two minutes", partial(_compile_etcd, binaries.etcd, say), lock="etcd", say=say
+    )
     return binaries
-
-
-def _build_missing(version: str, say: Say) -> None:
-    target = release_dir(version)
-    bin_dir = target / "bin"
-    bin_dir.mkdir(parents=True, exist_ok=True)
-    missing = [step for step in STEPS if not _program(version, step.name).is_file()]
-    if not missing:
-        return
-    go = find_go(MINIMUM_GO, say)
-    with tempfile.TemporaryDirectory(prefix="new-", dir=target) as scratch:
-        modules = {
-            "kubernetes": lambda: _kubernetes_module(go, version, Path(scratch) / "kubernetes"),
-            "etcd": lambda: _etcd_module(Path(scratch) / "etcd"),
-        }
-        ready: dict[str, Path] = {}
-        for step in missing:
-            say(f"building {step.name} for Kubernetes {version}: about {step.usually} the first time")
-            began = time.monotonic()
-            if step.module not in ready:
-                ready[step.module] = modules[step.module]()
-            fresh = Path(scratch) / f"{step.name}.new"
-            flags = ["-trimpath", "-ldflags", linker_flags(version) if step.module == "kubernetes" else "-s -w"]
-            run_go([str(go), "build", *flags, "-o", str(fresh), step.package], cwd=ready[step.module])
-            fresh.replace(bin_dir / step.name)
-            say(f"built {step.name} in {time.monotonic() - began:.0f} s")
 
 
 def build_scheduler(version: str, say: Say = say_to_stderr) -> Path:
     """Return kube-scheduler of ``version``, building it if necessary. Only a control plane with real nodes runs it."""
-    binary = release_dir(version) / "bin" / "kube-scheduler"
-    what = f"kube-scheduler for Kubernetes {version}"
-    make = partial(_build_command, version, binary, say)
-    return build_once(binary, what, "half a minute", make, lock=f"scheduler-{version}", say=say)
+    _provide(version, ["kube-scheduler"], say)
+    return _program(version, "kube-scheduler")
 
 
-def _build_command(version: str, binary: Path, say: Say) -> None:
+def _provide(version: str, names: Sequence[str], say: Say) -> None:
+    """Install or compile those of Kubernetes' programs that are missing."""
+
+    def complete() -> bool:
+        return all(_program(version, name).is_file() for name in names)
+
+    if complete():
+        return
+    with locked(cache_root() / f"build-{version}.lock", say):
+        if complete() or _install_from_conda_forge(version, say):
+            return
+        for name in names:
+            binary = _program(version, name)
+            make = partial(_compile_kubernetes, version, binary, say)
+            build_once(binary, f"{name} {version}", _COMPILE_TIMES[name], make, lock=f"{name}-{version}", say=say)
+
+
+def _install_from_conda_forge(version: str, say: Say) -> bool:
+    """Link conda-forge's programs into the folder of a release. Return False if they are not available."""
+    prefix, links = release_dir(version) / "conda", release_dir(version) / "bin"
+    if shutil.which("micromamba") is None:
+        say(f"micromamba is not on PATH, so Kubernetes {version} is compiled instead of installed from conda-forge")
+        return False
+    say(f"installing Kubernetes {version} from conda-forge: about half a minute")
+    shutil.rmtree(prefix, ignore_errors=True)
+    create = ["micromamba", "create", "--yes", "--prefix", str(prefix), "--channel", "conda-forge"]
+    packages = [f"kubernetes-server={version}", f"kubernetes-client={version}"]
+    done = subprocess.run([*create, *packages], capture_output=True, text=True, check=False, stdin=subprocess.DEVNULL)
+    if done.returncode:
+        say(f"Kubernetes {version} is compiled instead, because micromamba failed:\n{done.stderr.strip()[-500:]}")
+        return False
+    links.mkdir(exist_ok=True)
+    for name in _COMPILE_TIMES:
+        (links / name).unlink(missing_ok=True)
+        (links / name).symlink_to(Path("..", prefix.name, "bin", name))
+    return True
+
+
+def _compile_kubernetes(version: str, binary: Path, say: Say) -> None:
     go = find_go(MINIMUM_GO, say)
     with tempfile.TemporaryDirectory(prefix="new-", dir=release_dir(version)) as scratch:
         module, fresh = _kubernetes_module(go, version, Path(scratch) / "kubernetes"), Path(scratch) / binary.name
         flags = ["-trimpath", "-ldflags", linker_flags(version)]
         run_go([str(go), "build", *flags, "-o", str(fresh), f"k8s.io/kubernetes/cmd/{binary.name}"], cwd=module)
+        fresh.replace(binary)
+
+
+def _compile_etcd(binary: Path, say: Say) -> None:
+    go = find_go(MINIMUM_GO, say)
+    with tempfile.TemporaryDirectory(prefix="new-", dir=binary.parent) as scratch:
+        module, fresh = _etcd_module(Path(scratch) / "module"), Path(scratch) / binary.name
+        flags = ["-trimpath", "-ldflags", "-s -w"]
+        run_go([str(go), "build", *flags, "-o", str(fresh), "go.etcd.io/etcd/server/v3"], cwd=module)
         fresh.replace(binary)
 
 

@@ -62,7 +62,7 @@ class ControlPlane:
         cluster_api: whether Cluster API's own core manager runs too, with its webhooks (see :attr:`cluster_api`), of
             the release that ``FIVESPOT_CLUSTER_API_VERSION`` says, else the newest known.
         feature_gates: of Cluster API; the default takes its limit of one reconcile per object and second away.
-        version: a Kubernetes release; by default what ``FIVESPOT_KUBERNETES_VERSION`` says, else the newest known.
+        version: a Kubernetes release; by default what ``FIVESPOT_KUBERNETES_VERSION`` says, else that of CI.
         say: where progress of a build goes.
 
     Synchronous on purpose: it is independent of any event loop, so one serves tests that each have their own.

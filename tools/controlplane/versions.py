@@ -8,7 +8,10 @@ import subprocess
 from functools import cache
 from pathlib import Path
 
-DEFAULT_KUBERNETES = "1.37.2"
+DEFAULT_KUBERNETES = "1.34.3"
+"""The newest release that conda-forge packages, which saves a quarter of an hour of compiling."""
+NEWEST_KUBERNETES = "1.37.2"
+"""The release that the embedded API server implements, and that the release check runs on."""
 ETCD = "3.7.0"
 DEFAULT_CLUSTER_API = "1.14.2"
 
@@ -32,6 +35,11 @@ def kubernetes_version() -> str:
     if given and given != version:
         raise ValueError(f"KUBEBUILDER_ASSETS has Kubernetes {given}, FIVESPOT_KUBERNETES_VERSION {version}: unset one")
     return version
+
+
+def on_newest_kubernetes() -> bool:
+    """Whether the release to run has the minor version of the newest."""
+    return kubernetes_version().rpartition(".")[0] == NEWEST_KUBERNETES.rpartition(".")[0]
 
 
 def envtest_assets() -> Path | None:

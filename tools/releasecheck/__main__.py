@@ -4,10 +4,12 @@ from __future__ import annotations
 
 import argparse
 import json
+import os
 import sys
 from collections import Counter
 from collections.abc import Mapping, Sequence
 
+from controlplane.versions import NEWEST_KUBERNETES
 from fivespot import __version__
 from release.programs import REPOSITORY, ReleaseError, say
 
@@ -111,6 +113,8 @@ def _print_states(states: Mapping[Step, State], runner: Runner, output: str) -> 
 
 
 if __name__ == "__main__":
+    # CI runs on an older release. Every step and every build inherits this.
+    os.environ["FIVESPOT_KUBERNETES_VERSION"] = NEWEST_KUBERNETES
     try:
         sys.exit(main(sys.argv[1], sys.argv[2:], Runner(REPOSITORY, command_of)))
     except ReleaseError as error:

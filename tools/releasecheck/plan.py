@@ -96,7 +96,11 @@ _TIMED: Final[Stage] = (
     (_proof("ui", "proofs/suites.py", "browser/"), _benchmark("starved", on_image_python=True), _benchmark("sets")),
 )
 # The long tests keep both cores busy, and some give thousands of machines a limited time.
-_LONG_TESTS: Final[Stage] = ((_proof("long", "proofs/suites.py", selects=r"mark\.(long|alone)|one_then_long"),),)
+_LONG_TESTS: Final[Stage] = (
+    (_proof("long", "proofs/suites.py", selects=r"mark\.(long|alone)|one_then_long|ends_then_long"),),
+)
+# This keeps both cores busy too.
+_NEWEST: Final[Stage] = ((_proof("newest", "proofs/newest.py", "apiserver/", "server/"),),)
 # Emulation takes a whole core for each guest.
 _ON_LENT_HOSTS: Final[Stage] = (
     (_proof("deployed", "proofs/install/deployed.py"), _proof("docker", "proofs/guest/docker.py")),
@@ -105,7 +109,7 @@ _ON_LENT_HOSTS: Final[Stage] = (
 
 HALVES: Final[dict[str, Sequence[Stage]]] = {
     "first": (_QUICK, _ON_REAL_SERVERS, _TIMED),
-    "second": (_LONG_TESTS, _ON_LENT_HOSTS),
+    "second": (_LONG_TESTS, _NEWEST, _ON_LENT_HOSTS),
 }
 CHECKS: Final[Sequence[Stage]] = (*HALVES["first"], *HALVES["second"])
 """Every proof, and the benchmarks that fail beyond a bound."""

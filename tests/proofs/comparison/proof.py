@@ -12,6 +12,7 @@ from dataclasses import dataclass, field
 from pathlib import Path
 
 from controlplane import ControlPlane
+from controlplane.versions import NEWEST_KUBERNETES
 from proofs.proof import Budget, Result, table
 from support.targets import EmbeddedServer, Target, embedded_target, real_target
 
@@ -59,7 +60,7 @@ def comparison(budget: Budget) -> Result:
     """Compare until 20,000 exchanges were equal or the time is over."""
     tally, seed = Tally(), budget.seed
     with (
-        ControlPlane(install_crds=False, audit=False, controller_manager=False) as plane,
+        ControlPlane(version=NEWEST_KUBERNETES, install_crds=False, audit=False, controller_manager=False) as plane,
         tempfile.TemporaryDirectory() as folder,
         EmbeddedServer(Path(folder)) as server,
         ThreadPoolExecutor(2 * budget.jobs) as pool,

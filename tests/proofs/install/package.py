@@ -9,7 +9,7 @@ from pathlib import Path
 
 from controlplane.build import build
 from controlplane.ports import free_ports
-from controlplane.versions import DEFAULT_KUBERNETES
+from controlplane.versions import kubernetes_version
 from harness.wait import slowdown
 from proofs.proof import REPOSITORY, Proof
 from release.programs import run
@@ -47,7 +47,7 @@ class _User:
         """Run a guide in an empty folder of that name."""
         folder = self._home / name
         folder.mkdir()
-        kubectl = build(DEFAULT_KUBERNETES).kubectl
+        kubectl = build(kubernetes_version()).kubectl
         environment = {
             "PATH": os.pathsep.join([str(self._programs), str(kubectl.parent), os.defpath]),
             "HOME": str(self._home),

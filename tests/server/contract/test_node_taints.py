@@ -9,7 +9,7 @@ from typing import Any
 
 import pytest
 
-from controlplane import Api, ApiError, ControlPlane, kubernetes_version
+from controlplane import Api, ApiError, ControlPlane
 from controlplane.audit import select
 from fivespot.testing.faults import Fault
 from harness import MANAGER_USER
@@ -23,9 +23,8 @@ from support.rig import BOOTSTRAP, CHILDREN, MACHINES, Rig
 
 Json = dict[str, Any]
 
-needs_mutating_policies = pytest.mark.skipif(
-    tuple(map(int, kubernetes_version().split("."))) < (1, 36), reason="served at v1 from Kubernetes 1.36"
-)
+needs_mutating_policies = pytest.mark.newest
+"""They are served at v1 from Kubernetes 1.36."""
 
 ADMISSION = "admissionregistration.k8s.io/v1"
 TAINTS = [taint("example.com/spot", value="yes"), taint("example.com/batch", "NoExecute")]

@@ -9,6 +9,8 @@ import re
 import ssl
 import threading
 from collections.abc import Iterator
+from dataclasses import astuple
+from importlib import import_module
 from pathlib import Path
 from types import SimpleNamespace
 
@@ -16,9 +18,10 @@ import pytest
 import trustme
 
 from controlplane import Api, ApiError, AuditLog, free_ports, kubernetes_version, select, stand_in_crds, tally
-from controlplane.build import Binaries, build, kubernetes_go_mod, linker_flags, locked
+from controlplane.build import Binaries, build, build_scheduler, kubernetes_go_mod, linker_flags, locked
 from controlplane.credentials import MARK, Credentials, write_kubeconfig
-from controlplane.versions import DEFAULT_KUBERNETES, NO_PROGRAMS, cache_root
+from controlplane.versions import DEFAULT_KUBERNETES, NEWEST_KUBERNETES, NO_PROGRAMS, cache_root
+from fivespot import apiserver
 from support import eventually, unique_name
 from support.busy_machine import HANG_SECONDS
 
@@ -75,13 +78,52 @@ def test_what_is_there_is_not_built_again(monkeypatch: pytest.MonkeyPatch, tmp_p
     # With no compiler to be found, an attempt to build would fail.
     monkeypatch.setenv("PATH", "")
     expected = Binaries.of("1.37.2")
-    assert not expected.present()
-    expected.etcd.parent.mkdir(parents=True)
     for path in (expected.kube_apiserver, expected.kube_controller_manager, expected.kubectl, expected.etcd):
+        path.parent.mkdir(parents=True, exist_ok=True)
         path.touch()
     said: list[str] = []
     assert build("1.37.2", said.append) == expected
     assert said == []
+
+
+@pytest.fixture
+def compiled(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> list[str]:
+    """A machine whose conda-forge has only 1.34.3; the value is the names of the programs that were compiled."""
+    micromamba = tmp_path / "bin" / "micromamba"
+    micromamba.parent.mkdir()
+    micromamba.write_text(
+        '#!/bin/sh\ncase "$*" in *=1.34.3) ;; *) echo "nothing provides it" >&2; exit 1 ;; esac\n'
+        'mkdir -p "$4/bin" && cd "$4/bin" && touch kube-apiserver kube-controller-manager kube-scheduler kubectl\n'
+    )
+    micromamba.chmod(0o755)
+    monkeypatch.setenv("PATH", f"{micromamba.parent}:/usr/bin:/bin")
+    names: list[str] = []
+
+    def compile_program(*arguments: object) -> None:
+        [binary] = (each for each in arguments if isinstance(each, Path))
+        binary.touch()
+        names.append(binary.name)
+
+    for step in ("_compile_kubernetes", "_compile_etcd"):
+        monkeypatch.setattr(import_module("controlplane.build"), step, compile_program)
+    return names
+
+
+def test_only_etcd_is_compiled_for_a_release_that_conda_forge_has(compiled: list[str]) -> None:
+    programs = [*astuple(build("1.34.3")), build_scheduler("1.34.3")]
+    assert all(program.is_file() for program in programs)
+    assert compiled == ["etcd"]
+
+
+def test_another_release_is_compiled_with_the_reason_and_shares_etcd(compiled: list[str]) -> None:
+    said: list[str] = []
+    assert build("1.34.3").etcd == build("1.37.2", said.append).etcd
+    assert compiled == ["etcd", "kube-apiserver", "kube-controller-manager", "kubectl"]
+    assert any("nothing provides it" in line for line in said)
+
+
+def test_the_embedded_server_implements_the_newest_release() -> None:
+    assert f"v{NEWEST_KUBERNETES}" == apiserver.VERSION
 
 
 @pytest.fixture
