@@ -19,6 +19,7 @@ from fivespot.runtime import find_condition
 from support import eventually, make_namespace
 from support.doc_pages import python_files
 from support.programs import Program
+from support.sweeps import ends_then_long
 
 REPOSITORY = Path(__file__).resolve().parents[2]
 EXAMPLES = REPOSITORY / "examples"
@@ -51,7 +52,7 @@ def start(control_plane: ControlPlane, tmp_path: Path, place: str) -> Iterator[S
             program.kill()
 
 
-@pytest.fixture(scope="module", params=["today", *RELEASES])
+@pytest.fixture(scope="module", params=["today", *ends_then_long(RELEASES)])
 def programs(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFactory) -> Path:
     """A folder with the examples and the tutorial's program, of this checkout or unchanged from a release."""
     folder = tmp_path_factory.mktemp("programs")

@@ -19,6 +19,7 @@ from compat.programs import write_programs
 from controlplane import ControlPlane
 from harness import ManagerProcess
 from support import eventually
+from support.sweeps import ends_then_long
 
 OPTIONS = "-v --rootdir=. -p no:cacheprovider -o asyncio_mode=auto -o asyncio_default_fixture_loop_scope=function"
 GENERATED_AGAIN = "test_the_definition_is_that_of_the_model"
@@ -49,7 +50,7 @@ def test_the_tests_of_a_releases_pages_and_generated_provider_pass(
     assert passed == {str(file.relative_to(folder)) for file in folder.rglob("test_*.py")}, done.stdout
 
 
-@pytest.mark.parametrize("release", RELEASES)
+@pytest.mark.parametrize("release", ends_then_long(RELEASES))
 @pytest.mark.costly
 def test_a_generated_provider_runs_with_the_definition_and_rights_of_its_release(
     own_control_plane, release: str, tmp_path: Path

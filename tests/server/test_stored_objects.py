@@ -13,6 +13,7 @@ from fivespot.testing.clusterapi import SIMULATED
 from harness import ManagerProcess, install
 from support import eventually
 from support.cluster import cluster_objects
+from support.sweeps import ends_then_long
 
 
 def address(body: Json) -> tuple[str, str, str, str]:
@@ -50,7 +51,7 @@ def restore(api: Api, bodies: list[Json]) -> None:
 
 
 @pytest.mark.costly
-@pytest.mark.parametrize("release", RELEASES)
+@pytest.mark.parametrize("release", ends_then_long(RELEASES))
 def test_an_upgrade_keeps_what_a_release_stored(own_control_plane: Callable[..., ControlPlane], release: str) -> None:
     bodies = [body for name, body in read_record(release, "stored").items() if name != "later"]
     plane = own_control_plane(audit=False)

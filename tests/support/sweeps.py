@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Sequence
 
 import pytest
 
@@ -15,3 +15,12 @@ def first(count: int, cases: Iterable[object], others: pytest.MarkDecorator = py
 def one_then_long(cases: Iterable[object]) -> list[object]:
     """Return seeds or mutants for ``parametrize``, of which all but the first are left to ``./dev prove long``."""
     return first(1, cases, pytest.mark.long)
+
+
+def ends_then_long(releases: Sequence[str], *values: object) -> list[object]:
+    """Return releases for ``parametrize``. Those between the oldest and the newest are left to ``./dev prove long``.
+
+    :param values: further arguments of each case.
+    """
+    ends = releases[0], releases[-1]
+    return [pytest.param(each, *values, marks=() if each in ends else pytest.mark.long) for each in releases]

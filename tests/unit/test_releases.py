@@ -26,6 +26,7 @@ from fivespot.providers.sdk import build_controller
 from fivespot.runtime import Key, ManagerSettings, ServingSettings
 from fivespot.testing.cluster import EmbeddedCluster
 from fivespot.testing.virtual_time import run_virtual
+from support.sweeps import ends_then_long
 
 ACCEPTED = {line for lines in yaml.safe_load((RECORDS / "accepted.yaml").read_text()).values() for line in lines}
 REMEDY = "restore these, or list in tests/releases/accepted.yaml why no program or object can notice"
@@ -101,14 +102,13 @@ def test_nothing_of_a_release_is_gone_or_has_another_meaning(release: str, part:
     assert not lost, "\n".join([REMEDY, *lost])
 
 
+def releases_with(course: str) -> list[str]:
+    return [release for release in RELEASES if (RECORDS / release / f"{course}.json").exists()]
+
+
+@pytest.mark.costly
 @pytest.mark.parametrize(
-    ("release", "course"),
-    [
-        (release, course)
-        for release in RELEASES
-        for course in COURSES
-        if (RECORDS / release / f"{course}.json").exists()
-    ],
+    ("release", "course"), [case for course in COURSES for case in ends_then_long(releases_with(course), course)]
 )
 def test_a_lending_goes_on_as_under_the_release_that_stored_it(release: str, course: str) -> None:
     objects = read_record(release, course)

@@ -5,6 +5,7 @@ from __future__ import annotations
 import pytest
 
 from support.releases import GUARDED_RELEASES, guard_files
+from support.sweeps import ends_then_long
 
 from . import calico
 from .network import Network
@@ -15,7 +16,7 @@ pytestmark = [pytest.mark.contract("B19.8"), pytest.mark.parametrize("server", [
 NEXT_NIGHT = {"lending": "b2", "window": EVENING + 24 * HOUR}
 
 
-@pytest.fixture(params=GUARDED_RELEASES)
+@pytest.fixture(params=ends_then_long(GUARDED_RELEASES))
 def cluster(request: pytest.FixtureRequest, server: Server) -> set[int]:
     """The processes of a lending under the earlier guard."""
     for name, content in guard_files(request.param).items():
@@ -25,6 +26,7 @@ def cluster(request: pytest.FixtureRequest, server: Server) -> set[int]:
     return {server.kubelet, *server.start_container()}
 
 
+@pytest.mark.costly
 def test_it_finishes_its_night_although_a_newer_guard_is_delivered(server: Server, cluster: set[int]) -> None:
     assert server.bootstrap(**NEXT_NIGHT).code
     assert server.processes.keys() == cluster
@@ -40,6 +42,7 @@ def test_its_leftover_is_reset_by_the_next_join(server: Server) -> None:
     assert server.resets == 1
 
 
+@pytest.mark.costly
 @pytest.mark.contract("B19.12")
 @pytest.mark.usefixtures("cluster")
 def test_the_network_that_it_leaves_after_a_reset_is_cleared_by_the_next_join(server: Server) -> None:
