@@ -9,7 +9,7 @@ from datetime import UTC, datetime, timedelta
 from typing import Any
 
 from fivespot.api import names
-from fivespot.controllers.scheduledmachine import MachineSettings, Restrictions
+from fivespot.controllers.scheduledmachine import MachineSettings, Restrictions, Timings
 from fivespot.history.record import read_history
 from fivespot.lending.status import Status
 from fivespot.testing.cluster import EmbeddedCluster
@@ -34,11 +34,12 @@ def hours(*windows: tuple[int, int]) -> dict[str, Any]:
 class Night:
     """The machine ``web`` is wanted from 1 to 20 and from 30 to 50. Its first drain begins at 13."""
 
-    def __init__(self, system: EmbeddedSystem, hosts: SimulatedHosts) -> None:
+    def __init__(self, system: EmbeddedSystem, hosts: SimulatedHosts, timings: Timings | None = None) -> None:
         self.rig = in_memory(system)
         self.hosts = hosts
         self.host = hosts[ADDRESS]
         self.restrictions = Restrictions()
+        self._timings = timings
         self._manager = AsyncExitStack()
 
     def lend(self, name: str, *windows: tuple[int, int], guard: bool = True, **spec: Any) -> None:
@@ -48,7 +49,9 @@ class Night:
         self.rig.named(name).create(name, SCHEDULES[1], **spec)
 
     async def start_manager(self, **settings: Any) -> None:
-        manager = self.rig.manager(holds=self.restrictions, machine_settings=MachineSettings(**settings))
+        manager = self.rig.manager(
+            timings=self._timings, holds=self.restrictions, machine_settings=MachineSettings(**settings)
+        )
         await self._manager.enter_async_context(manager)
 
     async def stop_manager(self) -> None:
@@ -97,7 +100,7 @@ class Night:
 
 @asynccontextmanager
 async def lent(
-    *, settings: dict[str, Any] | None = None, pool: tuple[str, ...] = (), **spec: Any
+    *, settings: dict[str, Any] | None = None, pool: tuple[str, ...] = (), timings: Timings | None = None, **spec: Any
 ) -> AsyncIterator[Night]:
     """Yield the night at minute 3, when the server has joined.
 
@@ -109,7 +112,7 @@ async def lent(
         EmbeddedSystem(cluster, family=K0SMOTRON, hosts=hosts) as system,
     ):
         await system.add_cluster("default")
-        night = Night(system, hosts)
+        night = Night(system, hosts, timings)
         secret = {"apiVersion": "v1", "kind": "Secret", "metadata": {"name": "ssh", "namespace": "default"}}
         night.rig.api.create(secret)
         for address in pool:

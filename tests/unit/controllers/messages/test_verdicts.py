@@ -6,6 +6,7 @@ from fivespot.lending.bookings import new_reclaim
 from fivespot.providers.prometheus.query import QUERY_FAILED, Failure
 from simulation.recipients import OPERATORS
 from simulation.trading_floor import local, trading_floor
+from support.rare_timers import slow_down_messages
 from support.trading import example, gated_example
 
 pytestmark = pytest.mark.virtual_time
@@ -15,6 +16,11 @@ NO_DEADLINE = "Server default/rack-1 is lent without a deadline"
 DEADLINE_AGAIN = "Server default/rack-1 is no longer lent without a deadline"
 CANNOT_START = "Server default/rack-1 is unable to start"
 CAN_START = "Server default/rack-1 is able to start again"
+
+
+@pytest.fixture(autouse=True)
+def rare_looks(monkeypatch):
+    slow_down_messages(monkeypatch)
 
 
 def with_ending_calendar(*, freeze=False):
@@ -32,6 +38,7 @@ def with_rare_queries():
     return objects
 
 
+@pytest.mark.costly
 @pytest.mark.contract("G14")
 @pytest.mark.parametrize(
     ("freeze", "name", "remedy"),
@@ -77,6 +84,7 @@ async def test_one_message_tells_a_rack_that_stays_lent_from_one_that_stays_down
     assert floor.titles == ["1 server is lent without a deadline, 1 unable to start"]
 
 
+@pytest.mark.costly
 @pytest.mark.contract("G12")
 @pytest.mark.parametrize(
     ("repaired", "pods", "ended"),
@@ -100,6 +108,7 @@ async def test_an_outage_of_prometheus_is_one_message_and_one_ending(repaired, p
     assert floor.titles == [CANNOT_START, CAN_START]
 
 
+@pytest.mark.costly
 @pytest.mark.contract("G12")
 async def test_a_new_obstacle_is_told_while_the_end_of_an_outage_is_not_known():
     async with trading_floor("2027-02-02 18:00", with_rare_queries()) as floor:
@@ -112,6 +121,7 @@ async def test_a_new_obstacle_is_told_while_the_end_of_an_outage_is_not_known():
     assert floor.titles == [CANNOT_START, CANNOT_START]
 
 
+@pytest.mark.costly
 @pytest.mark.contract("G14")
 @pytest.mark.parametrize("schedule_ends", [True, False])
 async def test_a_booking_neither_hides_a_missing_close_nor_is_taken_for_one(schedule_ends):

@@ -8,6 +8,7 @@ from fivespot.providers.registry import shipped_resource
 from fivespot.runtime import Key
 from fivespot.testing.cluster import EmbeddedCluster
 from fivespot.testing.system import EmbeddedSystem
+from support.rare_timers import RARE_CLOCK_CHECKS
 
 SCHEDULES = shipped_resource("TimeBasedSpotSchedule")
 DAY = 86400
@@ -16,7 +17,11 @@ DAY = 86400
 @pytest.mark.contract("C18.1")
 @pytest.mark.virtual_time
 async def test_the_condition_names_a_worked_saturday_until_it_is_over():
-    async with EmbeddedCluster(stride=DAY) as cluster, EmbeddedSystem(cluster) as system, system.manager():
+    async with (
+        EmbeddedCluster(stride=DAY) as cluster,
+        EmbeddedSystem(cluster) as system,
+        system.manager(timings=RARE_CLOCK_CHECKS),
+    ):
 
         async def warnings():
             stored = (await cluster.client.get(SCHEDULES, Key("default", "weekends"))).decode()
