@@ -10,7 +10,6 @@ from fivespot.controllers.scheduledmachine.reconciler import MachineReconciler
 from fivespot.controllers.scheduledmachine.report.reporter import Reporter
 from fivespot.runtime import Key, Result
 from fivespot.runtime.cache.store import Store
-from support.sweeps import first
 
 from .answers import PLANS, Case, Site, cases_of, play
 from .invariants import Invariant
@@ -23,8 +22,9 @@ DELETE = Site("delete", "machines")
 REPORT = Site("patch", "scheduledmachines/status")
 
 
+@pytest.mark.costly
 @pytest.mark.contract("B8.5")
-@pytest.mark.parametrize("plan", first(3, PLANS))
+@pytest.mark.parametrize("plan", PLANS)
 def test_every_answer_is_reported_and_all_is_well_when_it_ends(plan: str) -> None:
     sample = cases_of(plan, Random(SEED))[:2]
     found = {str(case): problems for case in sample if (problems := play(case))}
@@ -48,6 +48,7 @@ def test_an_object_that_exists_though_the_server_denied_it_is_found_again(case: 
     assert play(case) == []
 
 
+@pytest.mark.costly
 @pytest.mark.contract("B8.5")
 def test_a_shutdown_whose_status_is_never_answered_shows_in_the_metrics_within_a_minute() -> None:
     assert play(Case("shut down", REPORT, "time-out", lasting=True)) == []
@@ -56,6 +57,7 @@ def test_a_shutdown_whose_status_is_never_answered_shows_in_the_metrics_within_a
 # What the checks detect ----------------------------------------------------------------------------------------------
 
 
+@pytest.mark.costly
 def test_a_deletion_that_is_never_confirmed_is_detected(monkeypatch: pytest.MonkeyPatch) -> None:
     reach = Store.reach
 

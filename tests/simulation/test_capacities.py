@@ -104,6 +104,7 @@ def counted(rig):
     return counts, totals.ready_seconds, sum(read_replica_time(stored).seconds(now).values())
 
 
+@pytest.mark.costly
 @pytest.mark.contract("E11")
 async def test_replica_hours_count_what_is_ready_within_a_period_across_restarts():
     async with world(scaling(capacity={"activeValue": 100, "inactiveValue": 3})) as rig:
@@ -184,6 +185,7 @@ async def test_only_an_activation_opens_a_period():
         assert counted(rig)[0] == (1, 1, 0)
 
 
+@pytest.mark.costly
 @pytest.mark.contract("E4.1")
 async def test_changes_that_are_hours_apart_are_all_corrected_and_a_rival_stays_left_alone():
     async with running(scaling(killSwitch=True)) as rig:
@@ -667,6 +669,7 @@ async def test_a_write_that_keeps_failing_is_reported_and_made_once_it_can_be(co
         assert (replicas_of(rig), shown(rig)) == (5, ("Active", "ScheduleActive"))
 
 
+@pytest.mark.costly
 @pytest.mark.contract("E1", "E5")
 @pytest.mark.parametrize("seed", one_then_long(range(4)))
 async def test_a_random_day_with_faults_and_crashes_never_moves_against_the_verdict_and_converges(seed):

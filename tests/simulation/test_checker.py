@@ -30,6 +30,7 @@ FIRST = {row[0].__name__: row for row in {row[1]: row for row in reversed(MUTANT
 """The first mutant of each invariant, by name."""
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize("name", one_then_long(FIRST))
 def test_a_mutant_is_detected(name: str, monkeypatch: pytest.MonkeyPatch) -> None:
     mutant, invariant, seed = FIRST[name]

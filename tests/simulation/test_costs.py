@@ -100,6 +100,7 @@ async def stage(cluster: EmbeddedCluster, infrastructure: dict[str, Any], **spec
             yield made
 
 
+@pytest.mark.costly
 @pytest.mark.contract("B5.2")
 async def test_provisioning_and_deletion_without_delay_cost_no_intermediate_status_writes(
     fivespot_cluster: EmbeddedCluster,

@@ -105,6 +105,7 @@ async def managed(night):
         yield night
 
 
+@pytest.mark.costly
 @pytest.mark.contract("B17.1", "B17.4")
 @pytest.mark.parametrize(
     ("terms", "drain"),
@@ -131,6 +132,7 @@ async def test_a_machine_counts_down_from_its_creation_to_its_drain(managed, ter
     assert shown == 0
 
 
+@pytest.mark.costly
 @pytest.mark.contract("B17.1")
 async def test_it_follows_an_extension_and_a_close_that_is_announced_late(managed):
     await managed.lend()
@@ -143,6 +145,7 @@ async def test_it_follows_an_extension_and_a_close_that_is_announced_late(manage
     assert managed.deletions() == [pytest.approx(80 * 60, abs=2)]
 
 
+@pytest.mark.costly
 @pytest.mark.contract("B17.1")
 @pytest.mark.parametrize("name", ["a", "other-name"])
 async def test_it_follows_a_booking_under_any_name_of_the_server_and_no_hold_postpones_that(managed, name):
@@ -197,6 +200,7 @@ async def test_without_a_close_there_are_no_labels_until_grace_begins_even_if_th
     assert await managed.at("01:03") is None
 
 
+@pytest.mark.costly
 @pytest.mark.contract("B17.1")
 async def test_a_schedule_that_fails_withdraws_nothing(managed):
     await managed.lend()
@@ -206,6 +210,7 @@ async def test_a_schedule_that_fails_withdraws_nothing(managed):
     assert await managed.at("06:00") == (0, "04:40")
 
 
+@pytest.mark.costly
 @pytest.mark.contract("B17.3")
 async def test_a_hold_is_counted_to_its_end_and_one_without_an_end_adds_nothing(managed):
     await managed.lend()
@@ -221,6 +226,7 @@ async def test_a_hold_is_counted_to_its_end_and_one_without_an_end_adds_nothing(
     assert managed.deletions() == [pytest.approx(9 * 3600, abs=2)]
 
 
+@pytest.mark.costly
 @pytest.mark.contract("B17.3")
 async def test_nothing_is_written_while_the_cluster_is_paused(managed):
     await managed.lend()
@@ -232,6 +238,7 @@ async def test_nothing_is_written_while_the_cluster_is_paused(managed):
     assert await managed.at("03:01") == (90, "04:40")
 
 
+@pytest.mark.costly
 @pytest.mark.contract("B17.3")
 @pytest.mark.parametrize("off", [{"announce": False}, None], ids=["announce", "handback"])
 async def test_the_option_reaches_a_running_machine_and_leaves_nothing_behind(managed, off):
@@ -282,6 +289,7 @@ async def test_a_restart_writes_nothing_and_an_outage_is_made_up_for_in_one_writ
     assert len(night.writes) == 1
 
 
+@pytest.mark.costly
 @pytest.mark.contract("B17.5")
 @pytest.mark.parametrize("code", [403, 500])
 async def test_a_write_that_fails_is_reported_once_and_retried_with_back_off(managed, code):
@@ -321,6 +329,7 @@ async def test_the_writes_of_many_machines_are_spread_and_delay_no_flip_even_if_
     assert await counts(system) == 1
 
 
+@pytest.mark.costly
 @pytest.mark.contract("B17.5")
 async def test_writes_that_hang_in_one_namespace_hold_up_no_other(managed):
     system, slow = managed.system, await managed.cluster.namespace("slow")

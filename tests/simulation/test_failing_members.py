@@ -34,6 +34,7 @@ async def machine(schedules, minute):
     return (await schedules.cluster.client.get(SCHEDULED_MACHINES, Key("default", "web"))).decode()["status"]
 
 
+@pytest.mark.costly
 @pytest.mark.contract("C16", "B11.2")
 async def test_a_machine_goes_on_time_for_a_close_that_is_certain_without_a_member(schedules):
     await schedules.create(NIGHT, ON, composite("it", all=[NIGHT, ON]))
@@ -46,6 +47,7 @@ async def test_a_machine_goes_on_time_for_a_close_that_is_certain_without_a_memb
     assert ("machineRef" in status, find_condition(status["conditions"], "Late")) == (False, None)
 
 
+@pytest.mark.costly
 @pytest.mark.contract("C16", "B11.2")
 async def test_a_machine_that_is_lent_after_the_loss_of_a_member_goes_on_time(schedules):
     dawn = daily("dawn", "00:20", "01:30")

@@ -110,6 +110,7 @@ async def test_watches_of_every_projection_resume_and_deliver_no_change_twice(
         ]
 
 
+@pytest.mark.costly
 async def test_a_manager_of_one_namespace_works_until_the_namespace_is_deleted(
     fivespot_cluster: EmbeddedCluster,
 ) -> None:

@@ -57,6 +57,7 @@ async def restart(rig, manager):
     await rig.probe.managers.start(manager)
 
 
+@pytest.mark.costly
 @pytest.mark.contract("B15.6")
 @pytest.mark.parametrize(
     ("reclaim", "propagation"), [(None, "Background"), (Reclaim(), "Foreground"), (Emergency(), "Orphan")]
@@ -91,6 +92,7 @@ async def test_a_name_that_is_created_during_a_pause_stays_for_its_reclaim_unles
     assert (old.find() is None) == moved
 
 
+@pytest.mark.costly
 @pytest.mark.contract("B15.6", "B13.5")
 async def test_the_new_name_is_lent_before_and_after_the_booking_of_a_deleted_one(rig):
     old = await add(rig, "old")
@@ -108,6 +110,7 @@ async def test_the_new_name_is_lent_before_and_after_the_booking_of_a_deleted_on
     assert (lent(rig), old.find()) == ({"new": 8}, None)
 
 
+@pytest.mark.costly
 @pytest.mark.contract("B15.6", "B13.2")
 @pytest.mark.parametrize("order", [("old", "new"), ("new", "old")])
 async def test_reclaims_end_with_a_warning_when_the_last_name_of_the_server_is_deleted(rig, order):
@@ -167,6 +170,7 @@ async def test_a_deleted_member_outlasts_the_moment_in_which_its_host_is_between
     assert (lent(rig), trouble(rig.named("next"))) == ({}, {"a": "ServerTakenBack"})
 
 
+@pytest.mark.costly
 @pytest.mark.contract("B15.7")
 async def test_a_renamed_host_stays_taken_back_through_a_new_port_and_another_rename(rig):
     rig.create(hosts=[at("first", 4)])
@@ -200,6 +204,7 @@ async def test_a_new_address_lifts_the_block_only_of_a_living_name_or_of_another
     assert (old.find() is None) == (deleted and not kept)
 
 
+@pytest.mark.costly
 @pytest.mark.virtual_time
 @pytest.mark.contract("D9.4")
 @pytest.mark.parametrize("loses_schedule", [False, True])
@@ -253,6 +258,7 @@ async def test_two_ids_at_one_address_are_warned_of_unless_that_is_acknowledged(
     assert bool(warnings(machine(rig, "b"), "AddressShared")) == warned
 
 
+@pytest.mark.costly
 @pytest.mark.contract("D14")
 async def test_a_restored_set_waits_for_its_members_as_long_as_they_keep_arriving(rig):
     rig.create(hosts=[at("a", 1), at("b", 2), at("c", 3)])
@@ -272,6 +278,7 @@ async def test_a_restored_set_waits_for_its_members_as_long_as_they_keep_arrivin
     assert (lent(rig), trouble(rig)) == ({"a": 1, "c": 3}, {})
 
 
+@pytest.mark.costly
 @pytest.mark.contract("B16.4")
 @pytest.mark.parametrize("deadline", ["0s", "50m"])
 @pytest.mark.parametrize(("order", "paused"), [((1, 0, 2), False), ((0, 2, 1), True), ((2, 1, 0), False)])
@@ -301,6 +308,7 @@ async def test_a_machine_that_a_backup_brings_back_after_its_close_goes_at_once(
         assert rig.status["ready"]
 
 
+@pytest.mark.costly
 @pytest.mark.virtual_time
 @pytest.mark.contract("B16.4")
 async def test_the_copy_of_a_guarded_machine_puts_no_hand_back_in_doubt():

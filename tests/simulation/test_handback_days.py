@@ -15,6 +15,7 @@ from support.sweeps import one_then_long
 from .handback_day import HandbackDay
 
 
+@pytest.mark.costly
 @pytest.mark.contract("B11.2", "B11.3", "B11.4", "B11.5", "B11.6", "B12.4", "B14.1", "B14.3")
 @pytest.mark.parametrize("seed", one_then_long([3, 8, 12, 54, 143, 230, 740035]))
 def test_machines_are_back_on_time_or_reported_late_and_the_history_counts_them(seed):

@@ -41,6 +41,7 @@ DAYS_WITH_EDITS = {
 }
 
 
+@pytest.mark.costly
 @pytest.mark.contract("B18.1", "B18.3", "B18.5", "B18.8")
 @pytest.mark.parametrize("seed", one_then_long(DAYS))
 def test_the_guarantees_hold_on_the_servers_themselves(seed):
@@ -67,6 +68,7 @@ def test_a_host_keeps_the_time_of_a_cancelled_booking_while_its_close_is_unknown
     assert day.counts["stops by the guard: deadline"] == 1
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize("name", one_then_long(MUTANTS))
 def test_the_rules_detect_a_mutant(name, monkeypatch):
     broken, seed, change = MUTANTS[name]
@@ -98,6 +100,7 @@ def test_the_rules_detect_a_server_that_is_never_lent_again_after_its_guard_has_
         HostDay(7100015, edits=False, checks=False).play()
 
 
+@pytest.mark.costly
 @pytest.mark.contract("B18.17")
 @pytest.mark.parametrize("seed", one_then_long([13, 31, 54]))
 def test_the_guarantees_hold_for_a_server_that_is_wanted_back_after_a_health_check_has_replaced_it(seed):

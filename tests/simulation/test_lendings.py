@@ -112,6 +112,7 @@ FAILURES = {
 }
 
 
+@pytest.mark.costly
 @pytest.mark.contract("B11.7")
 @pytest.mark.parametrize("fail", FAILURES.values(), ids=FAILURES)
 async def test_a_kept_machine_is_at_risk_at_once_then_late_and_counted(managed, fail):
@@ -127,6 +128,7 @@ async def test_a_kept_machine_is_at_risk_at_once_then_late_and_counted(managed, 
     assert (await managed.totals("a")).late_handbacks == 1
 
 
+@pytest.mark.costly
 @pytest.mark.contract("B11.7")
 @pytest.mark.parametrize("fail", FAILURES.values(), ids=FAILURES)
 async def test_hand_back_drains_as_planned_and_stays_down_until_there_is_a_verdict(managed, fail):
@@ -146,6 +148,7 @@ async def test_hand_back_drains_as_planned_and_stays_down_until_there_is_a_verdi
     assert await managed.machines() == ["a"]
 
 
+@pytest.mark.costly
 @pytest.mark.contract("B11.7")
 async def test_a_mistyped_reference_keeps_the_deadline(managed):
     await managed.lend("a", gracefulShutdownTimeout="4h", **BY_THREE)
@@ -157,6 +160,7 @@ async def test_a_mistyped_reference_keeps_the_deadline(managed):
     assert await managed.machines() == []
 
 
+@pytest.mark.costly
 @pytest.mark.contract("B11.7")
 async def test_a_reclaim_that_ends_after_the_close_of_a_failed_schedule_lends_nothing(managed):
     await managed.lend("a", **BY_THREE)
@@ -203,6 +207,7 @@ async def test_each_window_behind_a_stuck_teardown_is_a_late_start_and_gives_no_
     assert 45 <= totals.longest_start < 90
 
 
+@pytest.mark.costly
 @pytest.mark.contract("B14.9")
 async def test_a_lost_node_and_a_window_without_a_turn_are_in_the_record(managed):
     await managed.lend("dies")
@@ -218,6 +223,7 @@ async def test_a_lost_node_and_a_window_without_a_turn_are_in_the_record(managed
     assert (waits.activations, waits.missed_starts, waits.interrupted_stays) == (2, 1, 0)
 
 
+@pytest.mark.costly
 @pytest.mark.contract("B14.5")
 async def test_a_stalled_removal_that_is_repaired_is_not_measured(managed):
     await managed.lend("a", at={"delete": "Never", "deleteAfterSeconds": 25}, **BY_THREE)
@@ -228,6 +234,7 @@ async def test_a_stalled_removal_that_is_repaired_is_not_measured(managed):
     assert (await managed.totals("a")).longest_teardown == 0
 
 
+@pytest.mark.costly
 @pytest.mark.contract("B15.1", "B15.2")
 async def test_names_that_open_in_the_same_instant_take_turns(managed):
     await managed.open("late", "01:00-02:00")
@@ -288,6 +295,7 @@ async def test_a_stop_under_an_idle_name_takes_the_server_back_until_it_ends(man
     assert await managed.machines() == ["new"]
 
 
+@pytest.mark.costly
 @pytest.mark.contract("B15.4")
 async def test_an_upgrade_takes_no_working_machine_away(night):
     async with night.system.manager():
@@ -311,6 +319,7 @@ async def test_an_upgrade_takes_no_working_machine_away(night):
         assert len(await night.machines()) == 1
 
 
+@pytest.mark.costly
 @pytest.mark.contract("B16.1", "B16.2", "B1.23")
 @pytest.mark.parametrize("order", [(0, 1, 2, 3), (3, 2, 1, 0), (1, 3, 0, 2)])
 async def test_a_restored_machine_stays_and_goes_at_its_close(night, order):
@@ -391,6 +400,7 @@ async def test_a_machine_that_lost_its_bootstrap_object_is_replaced_after_its_ti
     assert (status["ready"], status["machineRef"] != before) == (True, True)
 
 
+@pytest.mark.costly
 @pytest.mark.contract("B15.3")
 async def test_a_reclaim_keeps_the_server_that_its_machine_ran_on_whatever_the_spec_says(managed):
     await managed.lend("a", at={"address": "rack7"})

@@ -46,6 +46,7 @@ MUTANTS = {
 }
 
 
+@pytest.mark.costly
 @pytest.mark.contract("A6", "B11.7", "B11.8", "B13.5", "B15.2", "B15.3", "B16.1", "B16.3", "D11")
 @pytest.mark.parametrize("seed", one_then_long(sorted({seed for _, seed, _ in MUTANTS.values()})))
 def test_the_guarantees_hold_through_the_events_of_a_day(seed):
@@ -80,6 +81,7 @@ def test_the_guarantees_hold_through_a_rare_order_of_deletions_and_restores(seed
     LifeDay(seed).play()
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize("name", one_then_long(MUTANTS))
 def test_the_rules_detect_a_mutant(name, monkeypatch):
     broken, seed, change = MUTANTS[name]

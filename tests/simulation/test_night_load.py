@@ -13,6 +13,7 @@ WORKERS = 16
 """The runs of one namespace that are under way at a time."""
 
 
+@pytest.mark.costly
 @pytest.mark.contract("B5.9")
 async def test_a_night_of_the_readmes_set_takes_few_writes_and_reads():
     counted = await measure(2, Pace(join=200, job=15))
@@ -32,6 +33,7 @@ async def test_a_close_is_called_unreported_only_after_its_schedule_had_time_to_
         assert "gives no verdict" in night.rig.status["message"]
 
 
+@pytest.mark.costly
 @pytest.mark.contract("B5.8")
 @pytest.mark.parametrize("case", ["ready node", "failed join", "new leader"])
 async def test_a_due_handback_overtakes_starts_of_the_highest_priority(case):

@@ -78,6 +78,7 @@ def request(folder: Path, path: str, body: dict | None = None) -> dict:
         return {}
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize("name", sorted(FILES.keys() - {*TESTS, *CONTROLLERS}))
 def test_a_script_runs_to_its_end(folder, name):
     program = Program(folder / name, folder / f"{name}.log", kubeconfig=folder / "kubeconfig")

@@ -13,6 +13,7 @@ from .random_day import RandomDay
 from .runner import TEST_SEEDS, chosen_seeds, kind_of
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize("seed", one_then_long(TEST_SEEDS))
 def test_a_random_day_violates_no_invariant_and_settles(seed: int) -> None:
     RandomDay(seed).play()

@@ -17,7 +17,6 @@ from fivespot.lending.bookings import new_reclaim
 from fivespot.runtime import Key, find_condition, merge_patch
 from fivespot.runtime.objects import Selector
 from fivespot.testing.faults import Fail, Latency, Reset, Rule
-from support.sweeps import first
 
 from .fleet import SCHEDULED_MACHINES, SWITCHES, add_switch
 from .lab import GRACE, at, change, hosts, lent, manifest, members, running_lab, set_of, template, trouble, warnings
@@ -59,8 +58,9 @@ async def test_the_id_of_a_host_reaches_its_member(rig):
     assert [each["spec"].get("hostID") for each in members(rig).values()] == [None, "SN-2"]
 
 
+@pytest.mark.costly
 @pytest.mark.contract("D9")
-@pytest.mark.parametrize("block", first(1, BLOCKS))
+@pytest.mark.parametrize("block", BLOCKS)
 async def test_a_server_that_is_taken_back_stays_so_when_its_set_is_replaced(rig, block):
     begin, end = BLOCKS[block]
     rig.create(hosts=[at("a", 1), at("b", 2), at("c", 3)])
@@ -88,6 +88,7 @@ async def test_a_server_that_is_taken_back_stays_so_when_its_set_is_replaced(rig
     assert {set_of(rig, name) for name in members(rig)} == {"next"}
 
 
+@pytest.mark.costly
 @pytest.mark.contract("D9")
 async def test_what_a_deleted_set_leaves_goes_when_its_reclaim_expires_or_returns_with_the_set(rig):
     rig.create(hosts=hosts("ab"))
@@ -107,6 +108,7 @@ async def test_what_a_deleted_set_leaves_goes_when_its_reclaim_expires_or_return
     assert list(rig.probe.machines) == ["b"]
 
 
+@pytest.mark.costly
 @pytest.mark.contract("D9", "B13.5")
 @pytest.mark.parametrize("change_of_name", ["renamed host", "replaced set"])
 async def test_a_booking_outlasts_the_name_that_it_was_made_under(rig, change_of_name):
@@ -140,6 +142,7 @@ async def test_the_owners_of_a_host_replace_those_of_the_template(rig):
     assert [each["spec"]["owners"] for each in members(rig).values()] == [{"users": ["ana"]}, {"groups": ["lab"]}]
 
 
+@pytest.mark.costly
 @pytest.mark.contract("D4", "D9")
 async def test_the_kill_switch_of_the_template_does_not_linger_on_a_name_that_is_kept(rig):
     rig.create(hosts=[at("old", 1)])
@@ -155,6 +158,7 @@ async def test_the_kill_switch_of_the_template_does_not_linger_on_a_name_that_is
     assert (lent(rig), trouble(rig)) == ({"new": 1}, {"old": "MemberKept"})
 
 
+@pytest.mark.costly
 @pytest.mark.contract("D5.1", "D6")
 async def test_a_host_that_waits_for_its_server_holds_no_turn(rig):
     rig.create(hosts=[at("old", 1)], maxStarting=1, template=template(gracefulShutdownTimeout="10m"))
@@ -173,6 +177,7 @@ async def test_a_host_that_waits_for_its_server_holds_no_turn(rig):
     )
 
 
+@pytest.mark.costly
 @pytest.mark.contract("D5")
 async def test_hosts_that_never_became_ready_go_last_and_take_turns(rig):
     hanging = [{"name": name, "priority": 200, "infrastructure": {"create": "Never"}} for name in "xy"]
@@ -199,6 +204,7 @@ async def test_keep_during_grace_takes_back_the_sets_stop_and_no_other(rig):
     assert (rig.probe.machines, set_of(rig, "a")) == ({name: running[name] for name in "ac"}, None)
 
 
+@pytest.mark.costly
 @pytest.mark.contract("D7", "D11")
 @pytest.mark.parametrize("first", ["lab", "other"])
 async def test_a_host_that_moves_waits_for_its_old_member_and_leaves_its_hours_there(rig, first):
@@ -216,6 +222,7 @@ async def test_a_host_that_moves_waits_for_its_old_member_and_leaves_its_hours_t
     assert (await totals(rig))["lab"].ready_seconds == pytest.approx(3600, abs=GRACE)
 
 
+@pytest.mark.costly
 @pytest.mark.contract("D10")
 async def test_an_edit_that_removes_more_than_a_quarter_is_warned_of_once_and_at_once(rig):
     rig.create(hosts=hosts("abcdefgh"))
@@ -246,6 +253,7 @@ async def test_a_wrong_cluster_shows_while_the_hosts_are_down_and_can_be_correct
         assert rig.status["ready"] == 2
 
 
+@pytest.mark.costly
 @pytest.mark.contract("D12")
 async def test_another_cluster_replaces_running_members_with_grace_and_keeps_their_stops(rig):
     await rig.system.add_cluster("default", "batch")
@@ -264,6 +272,7 @@ async def test_another_cluster_replaces_running_members_with_grace_and_keeps_the
     assert (list(rig.probe.machines), rig.probe.cut_short, trouble(rig)) == (["a"], [], {"b": "MemberKept"})
 
 
+@pytest.mark.costly
 @pytest.mark.contract("D11")
 async def test_a_dead_host_is_replaced_by_editing_its_entry_and_deleting_its_member(rig):
     rig.create(hosts=[at("a", 1, create="Never"), at("b", 2)], template=template(readyTimeout="5m"))
@@ -277,10 +286,9 @@ async def test_a_dead_host_is_replaced_by_editing_its_entry_and_deleting_its_mem
     assert (await totals(rig))["lab"].late_starts == 1
 
 
+@pytest.mark.costly
 @pytest.mark.contract("D11")
-@pytest.mark.parametrize(
-    "fault", first(2, [Fail(), Reset(after=True), Latency(3.0), Latency(3.0, answer=True)]), ids=repr
-)
+@pytest.mark.parametrize("fault", [Fail(), Reset(after=True), Latency(3.0), Latency(3.0, answer=True)], ids=repr)
 async def test_the_totals_of_removed_hosts_count_once_at_every_instant_across_faults_and_restarts(rig, fault):
     rig.create(hosts=hosts("abc"))
     await asyncio.sleep(3600)
@@ -331,6 +339,7 @@ async def test_the_totals_of_a_deleted_sets_hosts_go_to_the_set_that_lists_them(
     assert (await totals(rig), members(rig)["a"]["metadata"]["labels"][names.LABEL_SET]) == ({"next": before}, "next")
 
 
+@pytest.mark.costly
 @pytest.mark.contract("D11")
 async def test_the_totals_of_a_deleted_sets_hosts_follow_their_servers_to_other_names(rig):
     rig.create(hosts=[at("a", 1), at("b", 2) | {"hostID": "SN-2"}, at("c", 3)])
@@ -344,6 +353,7 @@ async def test_the_totals_of_a_deleted_sets_hosts_follow_their_servers_to_other_
     assert {name: each.handbacks for name, each in (await totals(rig)).items()} == {"next": 2, "apart": 0}
 
 
+@pytest.mark.costly
 @pytest.mark.contract("D13")
 async def test_an_edit_of_the_drain_reaches_a_host_that_is_off_the_list_unless_it_has_its_own(rig):
     async def drains_after(timeout, listed):
@@ -360,6 +370,7 @@ async def test_an_edit_of_the_drain_reaches_a_host_that_is_off_the_list_unless_i
     assert await drains_after("4h", "ab") == ["4h", "4h", "90m"]
 
 
+@pytest.mark.costly
 @pytest.mark.contract("D1", "D5.2")
 async def test_a_host_follows_its_own_schedule_and_holds_no_turn_while_that_is_closed(rig):
     await add_switch(rig.system, "own", enabled=False)

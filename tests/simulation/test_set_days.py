@@ -28,6 +28,7 @@ class OfFleet:
         return await (self.fault.apply(request, handler) if ours else handler(request))
 
 
+@pytest.mark.costly
 @pytest.mark.contract("D3", "D4", "D5")
 @pytest.mark.virtual_time
 @pytest.mark.parametrize("seed", range(DAYS) or one_then_long(range(4)))

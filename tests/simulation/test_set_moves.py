@@ -23,6 +23,7 @@ def book(rig, name, ahead=timedelta(days=3)):
     return booking
 
 
+@pytest.mark.costly
 @pytest.mark.contract("D9")
 async def test_a_stop_stays_with_its_server_when_the_names_are_swapped(rig):
     rig.create(hosts=[at("a", 1), at("b", 2)])
@@ -40,6 +41,7 @@ async def test_a_stop_stays_with_its_server_when_the_names_are_swapped(rig):
     assert (lent(rig), trouble(rig)) == ({"a": 2, "b": 1}, {})
 
 
+@pytest.mark.costly
 @pytest.mark.contract("D9.1")
 async def test_a_booked_host_with_a_new_address_and_owner_follows_the_set_in_all_but_its_server(rig):
     rig.create(hosts=[at("a", 1) | {"owners": {"users": ["ana"]}}])
@@ -96,6 +98,7 @@ async def next_night(rig, after=300):
     return lent(rig)
 
 
+@pytest.mark.costly
 @pytest.mark.contract("D9.2")
 async def test_a_booked_host_is_lent_at_its_new_address_and_its_booking_covers_the_old_one_too(rig):
     rig.create(hosts=[at("a", 1), at("b", 2)])
@@ -112,6 +115,7 @@ async def test_a_booked_host_is_lent_at_its_new_address_and_its_booking_covers_t
     assert lent(rig) == {"b": 1}, "a booking that was made after the move is for the new server alone"
 
 
+@pytest.mark.costly
 @pytest.mark.contract("D9.2")
 @pytest.mark.parametrize("set_deleted", [False, True])
 async def test_a_booked_host_takes_its_booking_to_another_set_and_is_lent_until_then(rig, set_deleted):
@@ -129,6 +133,7 @@ async def test_a_booked_host_takes_its_booking_to_another_set_and_is_lent_until_
     assert await next_night(rig, after=3600) == {}
 
 
+@pytest.mark.costly
 @pytest.mark.contract("D9.3")
 @pytest.mark.parametrize("cause", ["another Cluster", "deleted member"])
 async def test_a_host_that_a_booking_keeps_idle_is_reported_and_a_new_name_lends_it(rig, cause):

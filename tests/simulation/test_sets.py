@@ -61,6 +61,7 @@ async def test_each_host_gets_the_template_with_its_own_entry_over_it(rig):
     assert "note" not in members(rig)["a"]["metadata"]["annotations"]
 
 
+@pytest.mark.costly
 @pytest.mark.contract("D2", "D6")
 async def test_an_edit_writes_only_what_it_changes_and_waits_for_the_next_activation(rig):
     rig.create(hosts=hosts("abc"))
@@ -99,6 +100,7 @@ async def test_an_edit_of_a_member_is_shown_and_lasts_until_the_set_changes_that
     assert members(rig)["a"]["spec"]["priority"] == 50
 
 
+@pytest.mark.costly
 @pytest.mark.contract("D3")
 async def test_a_truncated_list_takes_hosts_down_with_grace_and_within_the_limit(fivespot_cluster):
     async with running_lab(fivespot_cluster, max_deletions_per_minute=1) as rig:
@@ -115,6 +117,7 @@ async def test_a_truncated_list_takes_hosts_down_with_grace_and_within_the_limit
         assert (list(members(rig)), list(rig.probe.machines), rig.probe.cut_short) == (["a"], ["a"], [])
 
 
+@pytest.mark.costly
 @pytest.mark.contract("D4")
 async def test_a_member_that_is_reclaimed_just_before_its_deletion_stays(rig):
     rig.create(hosts=hosts("ab"))
@@ -126,6 +129,7 @@ async def test_a_member_that_is_reclaimed_just_before_its_deletion_stays(rig):
     assert (race.done, sorted(members(rig)), trouble(rig)) == (True, ["a", "b"], {"b": "MemberKept"})
 
 
+@pytest.mark.costly
 @pytest.mark.contract("D3")
 async def test_a_list_that_returns_within_grace_touches_no_machine(rig):
     rig.create(hosts=hosts("abc"))
@@ -166,6 +170,7 @@ async def test_a_set_whose_members_are_invalid_can_be_deleted(rig):
     assert (rig.probe.checker.objects(SETS), members(rig)) == ([], {})
 
 
+@pytest.mark.costly
 @pytest.mark.contract("D3")
 async def test_hosts_that_are_kept_go_on_without_the_set(rig):
     rig.create(hosts=hosts("ab"), whenRemoved="Keep", maxStarting=1)
@@ -221,6 +226,7 @@ async def test_a_set_that_is_restored_with_another_uid_finds_its_members(rig):
     assert (rig.probe.machines, len(rig.probe.spec_writes), rig.status["ready"]) == (running, written, 2)
 
 
+@pytest.mark.costly
 @pytest.mark.contract("D4")
 async def test_nothing_that_the_set_does_undoes_a_stop_on_a_member(fivespot_cluster):
     async with running_lab(fivespot_cluster, on=False) as rig:
@@ -247,6 +253,7 @@ async def test_nothing_that_the_set_does_undoes_a_stop_on_a_member(fivespot_clus
         assert (rig.probe.checker.objects(SETS), list(members(rig))) == ([], ["b", "c"])
 
 
+@pytest.mark.costly
 @pytest.mark.contract("D4")
 async def test_a_removed_host_goes_when_its_reclaim_ends(rig):
     rig.create(hosts=hosts("a"))
@@ -260,6 +267,7 @@ async def test_a_removed_host_goes_when_its_reclaim_ends(rig):
     assert members(rig) == {}
 
 
+@pytest.mark.costly
 @pytest.mark.contract("D7")
 async def test_an_existing_machine_is_adopted_only_when_asked_and_keeps_running(rig):
     for name, spec in {"a": {}, "b": {"enabled": False}, "c": {"clusterName": "other"}}.items():
@@ -284,6 +292,7 @@ async def test_an_existing_machine_is_adopted_only_when_asked_and_keeps_running(
     )
 
 
+@pytest.mark.costly
 @pytest.mark.contract("D5")
 async def test_hosts_start_a_few_at_a_time_by_priority_at_every_opening(fivespot_cluster):
     async with running_lab(fivespot_cluster, on=False) as rig:
@@ -306,6 +315,7 @@ async def test_hosts_start_a_few_at_a_time_by_priority_at_every_opening(fivespot
         assert rig.probe.most_starting == 6
 
 
+@pytest.mark.costly
 @pytest.mark.contract("D5", "D5.1", "D6")
 @pytest.mark.parametrize(("failure", "within"), [("Invalid", 200), ("Fail", 400), ("Never", 900)])
 async def test_a_host_that_fails_does_not_hold_the_others_up(rig, failure, within):
@@ -317,6 +327,7 @@ async def test_a_host_that_fails_does_not_hold_the_others_up(rig, failure, withi
     assert failure == "Never" or list(trouble(rig)) == ["a"]
 
 
+@pytest.mark.costly
 @pytest.mark.contract("D5")
 async def test_hosts_whose_creation_keeps_failing_take_turns_slowly_and_recover_within_the_limit(rig):
     class BrokenWebhook:
@@ -377,6 +388,7 @@ async def test_a_write_that_a_webhook_undoes_is_reported_and_not_repeated_at_onc
     assert (0 < webhook.sent < 5, trouble(rig)) == (True, {"a": "MemberRefused"})
 
 
+@pytest.mark.costly
 @pytest.mark.contract("D5.1")
 async def test_a_host_that_has_used_up_its_own_activations_gives_up_its_turn(fivespot_cluster):
     async with running_lab(fivespot_cluster, activations=ActivationLimits(per_machine=1)) as rig:
@@ -393,6 +405,7 @@ async def test_a_host_that_has_used_up_its_own_activations_gives_up_its_turn(fiv
         assert (sorted(rig.probe.machines), rig.probe.most_starting) == (["a", "b"], 1)
 
 
+@pytest.mark.costly
 @pytest.mark.contract("B8.4", "D5")
 async def test_a_host_keeps_its_turn_while_the_activations_of_the_namespace_are_used_up(fivespot_cluster):
     async with running_lab(fivespot_cluster, activations=ActivationLimits(per_namespace=1)) as rig:

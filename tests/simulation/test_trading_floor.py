@@ -81,6 +81,7 @@ async def test_a_closure_that_is_announced_at_night_extends_the_lending():
     assert (floor.messages, floor.warnings) == ([], set())
 
 
+@pytest.mark.costly
 async def test_the_gate_lends_while_there_is_work_and_its_lag_never_reaches_into_the_margin():
     async with trading_floor("2027-02-02 03:00", gated_example()) as floor:
         for time, pods in (("03:30", 4), ("05:00", None), ("07:00", 1), ("08:15", 0), ("10:00", 9)):

@@ -18,6 +18,7 @@ from fivespot.cli.main import cli
 from support.busy_machine import HANG_SECONDS
 
 
+@pytest.mark.costly
 def test_it_serves_until_it_is_told_to_stop(tmp_path: Path) -> None:
     config = tmp_path / "kubeconfig"
     command = [sys.executable, "-m", "fivespot.cli", "apiserver", "--crds", "--kubeconfig", str(config)]
@@ -36,6 +37,7 @@ def test_it_serves_until_it_is_told_to_stop(tmp_path: Path) -> None:
     assert "Traceback" not in errors
 
 
+@pytest.mark.costly
 def test_it_stops_on_a_signal_though_nobody_reads_its_output() -> None:
     command = [sys.executable, "-u", "-m", "fivespot.cli", "apiserver"]
     with subprocess.Popen(command, stdout=subprocess.PIPE, text=True) as running:

@@ -16,6 +16,7 @@ def what_why_says(lab, name):
     return " ".join([why["headline"], *(f"{each['problem']} {each['command']}" for each in why["remedies"])])
 
 
+@pytest.mark.costly
 @pytest.mark.contract("B9.7", "G15")
 @pytest.mark.parametrize(
     ("failure", "cause", "advice"),

@@ -13,6 +13,7 @@ HEALTHY = {}
 NEVER_JOINS = {"create": "Never"}
 
 
+@pytest.mark.costly
 def test_a_server_is_booked_freed_and_taken_back(lab):
     lab.lend(HEALTHY)
     lab.until(2, "10:00")
@@ -29,6 +30,7 @@ def test_a_server_is_booked_freed_and_taken_back(lab):
     assert lab.rig.named("lab-1").present()
 
 
+@pytest.mark.costly
 def test_an_override_says_what_it_changes(lab):
     command = "fivespot override set tbss/nights --on --until 15:00 --reason rehearsal"
     lab.lend(HEALTHY)
@@ -44,6 +46,7 @@ def test_a_node_says_how_long_it_has_left(lab):
     compare_text("reference/jobs.md", "at 03:00 the Node has", "\n".join(lines))
 
 
+@pytest.mark.costly
 def test_a_server_that_is_switched_off_is_silent(lab):
     lab.lend(HEALTHY, HEALTHY)
     lab.until(2, "20:30")
@@ -52,6 +55,7 @@ def test_a_server_that_is_switched_off_is_silent(lab):
     lab.replay("guides/handback.md", "Not confirmed")
 
 
+@pytest.mark.costly
 def test_a_refused_key_is_still_named_on_the_next_day(lab):
     lab.lend(HEALTHY, NEVER_JOINS, HEALTHY)
     lab.until(1, "19:01")
@@ -60,6 +64,7 @@ def test_a_refused_key_is_still_named_on_the_next_day(lab):
     lab.replay("operate/troubleshooting.md", "A server does not join")
 
 
+@pytest.mark.costly
 def test_a_refusal_of_the_guard_is_explained(lab):
     lab.lend(HEALTHY, HEALTHY, NEVER_JOINS)
     lab.until(1, "19:01")
@@ -70,6 +75,7 @@ def test_a_refusal_of_the_guard_is_explained(lab):
     assert "journalctl -t fivespot-host" in answer
 
 
+@pytest.mark.costly
 def test_an_operator_confirms_a_server_that_was_cut_off(lab):
     lab.lend(HEALTHY, enforceOnHost=False)
     lab.until(2, "06:00")
@@ -78,6 +84,7 @@ def test_an_operator_confirms_a_server_that_was_cut_off(lab):
     lab.replay("operate/troubleshooting.md", "A hand-back is not confirmed")
 
 
+@pytest.mark.costly
 def test_the_operators_and_the_owner_hear_of_a_late_server(lab, tmp_path):
     lab.lend({"deleteAfterSeconds": 1800}, enforceOnHost=False)
     lab.until(2, "06:40")

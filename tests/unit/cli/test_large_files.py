@@ -116,6 +116,7 @@ def test_a_large_file_that_is_no_text_is_refused(command, wrong, refusal):
         assert "binary" in refusal(command)
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize("encoding", ["utf-8", "utf-16", "utf-16-le", "utf-16-be"])
 def test_a_large_text_is_not_taken_for_binary_data(encoding):
     text = "name,remark\n" + "".join(f"lab-{number},{'сервер ' * 10_000}\n" for number in range(9))
@@ -151,6 +152,7 @@ def capped(command: str, **options) -> str:
     return line
 
 
+@pytest.mark.costly
 @needs_cap
 @pytest.mark.parametrize("command", ["timeline -f -", "tree --kubeconfig /dev/stdin"])
 def test_an_endless_pipe_is_refused_within_a_gibibyte(command):
@@ -158,6 +160,7 @@ def test_an_endless_pipe_is_refused_within_a_gibibyte(command):
         assert "512 MiB" in capped(command, stdin=endless.stdout)
 
 
+@pytest.mark.costly
 @needs_cap
 @pytest.mark.parametrize("command", ["migrate wrong/token", "tree --kubeconfig wrong/token"])
 def test_a_text_within_the_limit_that_exhausts_the_memory_is_named(command, wrong):

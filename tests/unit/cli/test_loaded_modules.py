@@ -156,6 +156,7 @@ def test_the_image_has_no_library_that_another_one_would_import() -> None:
     assert not {"better-exceptions", "cel-expr-python", "matplotlib", "rich", "twisted"} & locked
 
 
+@pytest.mark.costly
 async def test_a_program_on_the_runtime_loads_what_it_uses(tmp_path: Path) -> None:
     async with ApiServer() as server:
         await create(server, MAPS, {"metadata": {"name": "a"}})

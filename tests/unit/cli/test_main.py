@@ -284,6 +284,7 @@ for command in [[], ["override", "set"], *([name] for name in cli.list_commands(
     subprocess.run([sys.executable, "-c", code], check=True, cwd=ROOT)
 
 
+@pytest.mark.costly
 def test_crds_are_printed_or_written(tmp_path: Path) -> None:
     printed = CliRunner().invoke(cli, ["crds"])
     assert printed.output.count("kind: CustomResourceDefinition") == printed.output.count("---\n") + 1

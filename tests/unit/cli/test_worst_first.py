@@ -44,8 +44,9 @@ def in_one_line(text):
     return " ".join(text.split())
 
 
+@pytest.mark.costly
 @pytest.mark.contract("B4.12")
-@pytest.mark.parametrize("off_from", ["06:00", pytest.param("06:05", marks=pytest.mark.costly)])
+@pytest.mark.parametrize("off_from", ["06:00", "06:05"])
 def test_of_forty_desks_the_one_that_may_run_jobs_comes_before_thirty_that_are_off(lab, off_from):
     lab.until(2, "06:00")
     lab.lend(*[{}] * 40)
@@ -83,6 +84,7 @@ def test_of_forty_desks_the_one_that_may_run_jobs_comes_before_thirty_that_are_o
         assert min(rows, key=lambda row: min(each.urgency for each in row.problems)).name == "lab-38"
 
 
+@pytest.mark.costly
 def test_errors_with_one_meaning_share_a_line_and_each_host_keeps_its_own(lab):
     errors = [
         f"{NO_CONNECTION} 10.1.0.7:2222: i/o timeout",
@@ -104,6 +106,7 @@ def test_errors_with_one_meaning_share_a_line_and_each_host_keeps_its_own(lab):
             assert error in in_one_line(lab.run(f"why lab-{number}"))
 
 
+@pytest.mark.costly
 def test_a_desk_that_returns_with_a_new_host_id_stays_not_confirmed_until_a_person_says_so(lab):
     def set_host_id(host_id):
         lab_set = lab.rig.of(SETS.resource, "lab")
@@ -126,6 +129,7 @@ def test_a_desk_that_returns_with_a_new_host_id_stays_not_confirmed_until_a_pers
     assert lab.rig.json("why lab-1")["verdict"] == "AsWanted"
 
 
+@pytest.mark.costly
 def test_a_reclaim_of_a_set_is_told_once_in_plain_words_and_its_times_can_be_pasted(lab, monkeypatch):
     lab.until(2, "03:00")
     lab.lend({}, {}, {})
@@ -156,6 +160,7 @@ def test_the_advice_to_end_a_reclaim_or_hold_works_for_whoever_asks(rig, monkeyp
     assert rig.json("why web")["remedies"] == []
 
 
+@pytest.mark.costly
 @pytest.mark.contract("B4.13")
 @pytest.mark.parametrize("guarded", [True, False])
 def test_without_a_manager_the_views_call_a_server_late_only_if_the_message_does(lab, tmp_path, guarded):

@@ -51,6 +51,7 @@ def test_a_server_that_cannot_be_guarded_does_not_join_and_is_left_as_it_was(ser
     assert not (server.root / "usr").exists()
 
 
+@pytest.mark.costly
 @pytest.mark.contract("B19.3")
 def test_a_join_is_undone_if_the_guard_cannot_read_its_node(server: Server) -> None:
     server.api.fault = server.api.answer(403, {})
@@ -63,6 +64,7 @@ def test_a_join_is_undone_if_the_guard_cannot_read_its_node(server: Server) -> N
     server.lend()
 
 
+@pytest.mark.costly
 @pytest.mark.contract("B19.3")
 def test_a_join_is_undone_if_the_owner_takes_the_server_back_meanwhile(server: Server) -> None:
     assert server.bootstrap(join="sh /usr/local/bin/fivespot-host take-back; sleep 3; join-cluster").code
@@ -71,6 +73,7 @@ def test_a_join_is_undone_if_the_owner_takes_the_server_back_meanwhile(server: S
     assert server.api.receipt.cause == "take-back"
 
 
+@pytest.mark.costly
 def test_a_join_that_comes_after_its_time_is_undone(server: Server) -> None:
     server.bootstrap(EVENING - 60)
     assert not server.processes
@@ -78,6 +81,7 @@ def test_a_join_that_comes_after_its_time_is_undone(server: Server) -> None:
     assert not server.resets
 
 
+@pytest.mark.costly
 @pytest.mark.contract("B19.8")
 @pytest.mark.parametrize("server", [K0S, K0S_WITH_STANDARD_FOLDER, KUBEADM], indirect=True)
 @pytest.mark.parametrize("cleaned_up", [True, False])
@@ -92,6 +96,7 @@ def test_the_next_night_resets_only_after_a_missed_clean_up(server: Server, clea
     assert server.processes.keys() == cluster
 
 
+@pytest.mark.costly
 @pytest.mark.contract("B19.8")
 def test_containers_that_the_owner_starts_during_the_day_are_neither_stopped_nor_reset(server: Server) -> None:
     end_a_night_without_clean_up(server)
@@ -116,6 +121,7 @@ def test_an_unguarded_join_is_left_alone_even_by_a_guard_that_missed_the_reset(s
     assert server.api.receipt is None
 
 
+@pytest.mark.costly
 @pytest.mark.contract("B19.8")
 def test_a_kubelet_that_the_owner_sets_up_over_a_leftover_is_the_owners(server: Server) -> None:
     end_a_night_without_clean_up(server)
@@ -137,6 +143,7 @@ def test_a_join_that_broke_off_lays_no_claim_to_a_later_kubelet(server: Server) 
     assert server.start_kubelet()
 
 
+@pytest.mark.costly
 @pytest.mark.contract("B19.3")
 def test_a_second_lending_does_not_disturb_one_that_is_running(server: Server) -> None:
     cluster = server.lend(EVENING + HOUR)
@@ -145,6 +152,7 @@ def test_a_second_lending_does_not_disturb_one_that_is_running(server: Server) -
     assert server.guard_runs
 
 
+@pytest.mark.costly
 @pytest.mark.contract("B19.8")
 @pytest.mark.parametrize("settings", [{"lending": "b2"}, NEXT_NIGHT], ids=["replacement", "next window"])
 def test_a_join_takes_over_from_a_lending_that_has_not_heard_of_its_end_yet(server: Server, settings: dict) -> None:
@@ -159,11 +167,13 @@ def test_the_name_of_the_node_is_that_in_the_certificate(server: Server, name: s
     assert server.bootstrap().code == 0
 
 
+@pytest.mark.costly
 def test_a_slow_cluster_does_not_fail_the_join(server: Server) -> None:
     server.api.fault = Result(server.api.answer(404, {"details": {"kind": "nodes"}}).output, seconds=7)
     assert server.lend() == server.processes.keys()
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize("server", [K0S], indirect=True)
 def test_a_clean_up_that_broke_off_does_not_cost_the_next_night(server: Server) -> None:
     unit = f"etc/systemd/system/{K0S.unit}"
@@ -196,6 +206,7 @@ def test_an_older_systemd_is_enough_if_it_has_exec_condition(server: Server) -> 
     assert server.bootstrap().code == 0
 
 
+@pytest.mark.costly
 @pytest.mark.contract("B19.8")
 def test_the_reset_of_a_leftover_spares_what_the_specs_commands_prepare(server: Server) -> None:
     end_a_night_without_clean_up(server)
@@ -210,6 +221,7 @@ def test_the_specs_commands_can_install_what_the_guard_needs(server: Server) -> 
     assert server.lend(prepare="mv curl bin/") == server.processes.keys()
 
 
+@pytest.mark.costly
 @pytest.mark.contract("B19.8")
 @pytest.mark.parametrize("server", [K0S_WITH_STANDARD_FOLDER], indirect=True)
 def test_k0s_is_reset_with_the_folder_that_its_kubelet_had(server: Server) -> None:

@@ -21,6 +21,7 @@ def lend_and_stop(server: Server) -> None:
     server.command("take-back")
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize("server", [KUBEADM, K0S], indirect=True)
 @pytest.mark.parametrize("node_is_gone", [False, True])
 def test_it_follows_the_receipt_and_the_reset_however_late_that_comes(server: Server, node_is_gone: bool) -> None:
@@ -38,6 +39,7 @@ def test_it_follows_the_receipt_and_the_reset_however_late_that_comes(server: Se
     assert not server.guard_runs
 
 
+@pytest.mark.costly
 def test_it_waits_for_the_end_of_a_slow_reset(server: Server) -> None:
     lend_and_stop(server)
     (server.root / server.layout.kubelet_folder / "fivespot-lending").unlink()
@@ -48,6 +50,7 @@ def test_it_waits_for_the_end_of_a_slow_reset(server: Server) -> None:
     assert not server.has(SUBNET_FILE)
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize("was_reset", [False, True])
 def test_a_join_makes_up_for_it_before_the_specs_own_commands(server: Server, was_reset: bool) -> None:
     lend_and_stop(server)
@@ -59,6 +62,7 @@ def test_a_join_makes_up_for_it_before_the_specs_own_commands(server: Server, wa
     assert SUBNET_FILE in server.journal
 
 
+@pytest.mark.costly
 def test_only_the_configuration_with_a_pod_range_goes_even_after_a_boot(server: Server) -> None:
     lend_and_stop(server)
     others = {"10-flannel.conflist", "87-podman-bridge.conflist"}
@@ -69,6 +73,7 @@ def test_only_the_configuration_with_a_pod_range_goes_even_after_a_boot(server: 
     assert {file.name for file in (server.root / "etc/cni/net.d").iterdir()} == others
 
 
+@pytest.mark.costly
 def test_an_uninstall_right_after_the_reset_does_not_skip_it(server: Server) -> None:
     lend_and_stop(server)
     server.wait(SOON)
@@ -77,6 +82,7 @@ def test_an_uninstall_right_after_the_reset_does_not_skip_it(server: Server) -> 
     assert not server.has(SUBNET_FILE)
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize("installed", [False, True], ids=["missing", "failing"])
 def test_a_program_that_does_not_work_is_named_and_refuses_no_join(server: Server, installed: bool) -> None:
     programs = {"ip", "nft", "iptables-save"}
@@ -91,6 +97,7 @@ def test_a_program_that_does_not_work_is_named_and_refuses_no_join(server: Serve
     server.lend(**NEXT_NIGHT)
 
 
+@pytest.mark.costly
 def test_a_shim_that_outlives_the_reset_by_seconds_does_not_prevent_it(server: Server) -> None:
     lend_and_stop(server)
     server.reset()
@@ -108,6 +115,7 @@ def test_the_first_join_removes_nothing(server: Server) -> None:
     assert server.has(SUBNET_FILE)
 
 
+@pytest.mark.costly
 @pytest.mark.contract("B19.13")
 @pytest.mark.parametrize("reset_first", [False, True])
 def test_after_a_boot_only_a_reset_that_was_still_due_is_followed_by_it(server: Server, reset_first: bool) -> None:
@@ -124,6 +132,7 @@ def test_after_a_boot_only_a_reset_that_was_still_due_is_followed_by_it(server: 
     assert server.has(SUBNET_FILE) == reset_first
 
 
+@pytest.mark.costly
 @pytest.mark.contract("B19.13")
 @pytest.mark.parametrize(
     "set_up",

@@ -25,6 +25,7 @@ def test_anybody_can_ask_until_when_the_server_is_lent_and_only_root_can_change_
     assert server.processes.keys() == cluster
 
 
+@pytest.mark.costly
 def test_status_names_a_command_that_takes_the_server_back(server: Server) -> None:
     server.lend()
     program, command = server.command("status").output.partition("sudo ")[2].split()
@@ -33,6 +34,7 @@ def test_status_names_a_command_that_takes_the_server_back(server: Server) -> No
     assert not server.processes
 
 
+@pytest.mark.costly
 def test_a_take_back_by_day_says_more_than_status_because_the_server_still_joins(server: Server) -> None:
     server.lend()
     server.command("take-back")
@@ -42,6 +44,7 @@ def test_a_take_back_by_day_says_more_than_status_because_the_server_still_joins
     server.lend(lending="c3", window=EVENING + 24 * HOUR)
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize("guard_runs", [True, False])
 def test_take_back_needs_neither_the_network_nor_the_service(server: Server, guard_runs: bool) -> None:
     server.lend()
@@ -60,6 +63,7 @@ def test_take_back_needs_neither_the_network_nor_the_service(server: Server, gua
     assert server.api.receipt.at.timestamp() == freed
 
 
+@pytest.mark.costly
 def test_a_window_that_was_taken_back_is_refused_also_after_a_reset_and_a_boot(server: Server) -> None:
     server.lend()
     server.command("take-back")
@@ -71,6 +75,7 @@ def test_a_window_that_was_taken_back_is_refused_also_after_a_reset_and_a_boot(s
     server.lend(lending="c3", window=EVENING + 24 * HOUR)
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize("cleaned_up", [True, False])
 def test_uninstall_removes_every_file_of_a_server_that_is_not_lent(server: Server, cleaned_up: bool) -> None:
     server.lend()
@@ -102,6 +107,7 @@ def test_status_says_how_much_memory_the_cluster_may_use(server: Server, file: s
     assert {shown, "32.0"} <= set(server.command("status").output.split())
 
 
+@pytest.mark.costly
 def test_status_names_the_reset_until_it_has_come_and_that_command_works(server: Server) -> None:
     server.lend()
     before = server.command("take-back")
@@ -113,6 +119,7 @@ def test_status_names_the_reset_until_it_has_come_and_that_command_works(server:
     assert "sudo" not in server.command("status").output
 
 
+@pytest.mark.costly
 def test_status_proposes_no_reset_of_a_kubelet_that_the_owner_has_set_up(server: Server) -> None:
     server.lend()
     server.command("take-back")
@@ -125,6 +132,7 @@ def test_status_gives_no_amount_of_memory_before_the_kubelet_has_set_a_limit(ser
     assert "GiB" not in server.command("status").output
 
 
+@pytest.mark.costly
 def test_status_proposes_no_reset_beside_another_kubelet(server: Server) -> None:
     server.lend()
     server.command("take-back")
@@ -133,6 +141,7 @@ def test_status_proposes_no_reset_beside_another_kubelet(server: Server) -> None
     assert (status.code, "sudo" in status.output) == (0, False)
 
 
+@pytest.mark.costly
 def test_status_names_a_volume_that_could_not_be_unmounted(server: Server) -> None:
     server.lend()
     volume = f"/{server.layout.kubelet_folder}/pods/3/volumes/kubernetes.io~empty-dir/cache"
@@ -142,6 +151,7 @@ def test_status_names_a_volume_that_could_not_be_unmounted(server: Server) -> No
     assert (status.code, volume in status.output) == (0, True)
 
 
+@pytest.mark.costly
 def test_the_owners_page_shows_what_status_prints(server: Server) -> None:
     page = "guides/your-server.md"
     server.lend(EVENING + 12 * HOUR - 30)
@@ -159,6 +169,7 @@ def test_the_owners_page_shows_what_status_prints(server: Server) -> None:
     compare_text(page, "After you have taken the server back", server.command("status").output)
 
 
+@pytest.mark.costly
 @pytest.mark.contract("B19.9")
 @pytest.mark.parametrize("ending", ["take-back", "stop time"])
 def test_status_offers_a_take_back_while_a_replacement_may_still_join(server: Server, ending: str) -> None:
@@ -178,6 +189,7 @@ def test_status_offers_a_take_back_while_a_replacement_may_still_join(server: Se
     assert "take-back" not in server.command("status").output
 
 
+@pytest.mark.costly
 def test_status_does_not_offer_a_take_back_for_ever_after_a_lending_without_a_stop_time(server: Server) -> None:
     server.lend()
     server.wait(35)

@@ -21,6 +21,7 @@ def shim_of(server: Server) -> int:
     return shim
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize("server", [K0S, KUBEADM], indirect=True, ids=["cgroupfs", "systemd"])
 def test_pods_whose_shims_have_died_are_stopped(server: Server) -> None:
     server.lend()
@@ -29,6 +30,7 @@ def test_pods_whose_shims_have_died_are_stopped(server: Server) -> None:
     assert not server.processes
 
 
+@pytest.mark.costly
 def test_pods_without_shims_are_stopped_after_a_reset_that_missed_them(server: Server) -> None:
     server.lend()
     server.kernel.kill("-s", "KILL", str(shim_of(server)))
@@ -44,6 +46,7 @@ def test_pods_are_stopped_on_a_server_without_cgroup_v2(server: Server) -> None:
     assert not server.processes
 
 
+@pytest.mark.costly
 def test_a_child_in_a_scope_of_its_own_is_stopped_even_if_its_parents_end_first(server: Server) -> None:
     server.lend()
     shim, job, _ = server.start_container()
@@ -58,6 +61,7 @@ def test_a_child_in_a_scope_of_its_own_is_stopped_even_if_its_parents_end_first(
     assert server.api.receipt is not None
 
 
+@pytest.mark.costly
 def test_a_process_id_that_the_owner_gets_during_the_stop_is_spared(server: Server) -> None:
     server.lend()
     _, job, worker = server.start_container()
@@ -70,6 +74,7 @@ def test_a_process_id_that_the_owner_gets_during_the_stop_is_spared(server: Serv
     assert list(server.processes) == [worker]
 
 
+@pytest.mark.costly
 def test_no_command_line_of_a_job_or_of_the_owner_is_read(server: Server) -> None:
     for pid in server.lend() - {server.kubelet, shim_of(server)}:
         server.processes[pid].blocked = True
@@ -79,6 +84,7 @@ def test_no_command_line_of_a_job_or_of_the_owner_is_read(server: Server) -> Non
     assert server.processes.keys() == owners
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize("has_cgroup_v2", [True, False])
 def test_a_shim_that_cannot_be_read_delays_nothing_and_hides_no_job(server: Server, has_cgroup_v2: bool) -> None:
     server.kernel.has_cgroup_v2 = has_cgroup_v2
@@ -94,6 +100,7 @@ def test_a_shim_that_cannot_be_read_delays_nothing_and_hides_no_job(server: Serv
     assert (server.api.receipt is not None) == has_cgroup_v2
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize("sign", ["its kubelet", "its shim"])
 def test_the_pods_of_another_kubelet_in_the_same_cgroup_are_spared(server: Server, sign: str) -> None:
     server.lend()
@@ -105,6 +112,7 @@ def test_the_pods_of_another_kubelet_in_the_same_cgroup_are_spared(server: Serve
     assert server.processes.keys() == owners
 
 
+@pytest.mark.costly
 def test_nothing_is_confirmed_while_the_processes_cannot_be_listed(server: Server) -> None:
     server.lend()
     (server.root / "bin/grep").unlink()

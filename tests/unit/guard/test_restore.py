@@ -12,6 +12,7 @@ from .server import EVENING, HOUR, K0S, K0S_WITH_STANDARD_FOLDER, KUBEADM, Serve
 pytestmark = pytest.mark.contract("B19.11")
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize("server", [K0S, K0S_WITH_STANDARD_FOLDER, KUBEADM], indirect=True)
 def test_volumes_in_memory_are_unmounted_before_the_receipt_and_no_others(server: Server) -> None:
     server.lend(EVENING + 5)
@@ -34,6 +35,7 @@ def test_volumes_in_memory_are_unmounted_before_the_receipt_and_no_others(server
     assert server.kernel.mounts == kept
 
 
+@pytest.mark.costly
 def test_volumes_are_found_where_the_kubelets_folder_is_a_link(server: Server) -> None:
     (server.root / "data").mkdir()
     (server.root / "var/lib").mkdir(parents=True)
@@ -44,6 +46,7 @@ def test_volumes_are_found_where_the_kubelets_folder_is_a_link(server: Server) -
     assert not server.kernel.mounts
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize("end", ["take-back", "reset"])
 def test_the_kernels_settings_are_put_back_unless_somebody_has_changed_them(server: Server, end: str) -> None:
     server.lend()
@@ -57,6 +60,7 @@ def test_the_kernels_settings_are_put_back_unless_somebody_has_changed_them(serv
     assert server.kernel.settings == BOOT_SETTINGS | {"kernel/panic": 60}
 
 
+@pytest.mark.costly
 def test_after_a_boot_in_the_night_the_settings_of_that_boot_are_put_back(server: Server) -> None:
     server.lend(EVENING + HOUR)
     server.api.fault = server.api.answer(503, {})
@@ -69,6 +73,7 @@ def test_after_a_boot_in_the_night_the_settings_of_that_boot_are_put_back(server
     assert server.kernel.settings == BOOT_SETTINGS | {"kernel/panic": 3}
 
 
+@pytest.mark.costly
 def test_a_replacement_does_not_take_the_kubelets_settings_for_the_owners(server: Server) -> None:
     server.lend()
     server.lend(lending="b2")
@@ -85,6 +90,7 @@ def test_a_kubelet_that_has_joined_since_keeps_its_settings(server: Server) -> N
     assert server.kernel.settings == KUBELET_SETTINGS
 
 
+@pytest.mark.costly
 def test_a_setting_is_saved_from_a_file_that_the_real_kernel_serves(server: Server) -> None:
     real, imitated = Path("/proc/sys/kernel/pid_max"), server.root / "proc/sys/kernel/panic"
     imitated.unlink()
@@ -95,6 +101,7 @@ def test_a_setting_is_saved_from_a_file_that_the_real_kernel_serves(server: Serv
     assert server.kernel.settings["kernel/panic"] == int(real.read_text())
 
 
+@pytest.mark.costly
 def test_another_kubelet_keeps_the_settings_and_the_volumes_in_the_shared_folder(server: Server) -> None:
     server.lend()
     server.start(Process("k3s-agent"))

@@ -42,6 +42,7 @@ def assert_asks_no_more(server: Server) -> None:
     assert len(server.api.request_times) == requests
 
 
+@pytest.mark.costly
 @pytest.mark.contract("B19.4", "B19.5", "B19.7")
 @pytest.mark.parametrize("server", [K0S, KUBEADM], indirect=True, ids=["k0s", "kubeadm"])
 def test_at_its_time_it_stops_all_of_the_cluster_and_nothing_of_the_owner(server: Server) -> None:
@@ -62,6 +63,7 @@ def test_at_its_time_it_stops_all_of_the_cluster_and_nothing_of_the_owner(server
     assert SOON + TERM_GRACE.seconds <= receipt.at.timestamp() < SOON + STOP_AHEAD.seconds
 
 
+@pytest.mark.costly
 @pytest.mark.contract("B19.5")
 def test_a_job_gets_sigterm_and_time_to_act_on_it(server: Server) -> None:
     server.lend(EVENING + 5)
@@ -72,6 +74,7 @@ def test_a_job_gets_sigterm_and_time_to_act_on_it(server: Server) -> None:
     assert stubborn in server.processes
 
 
+@pytest.mark.costly
 @pytest.mark.contract("B19.7")
 def test_nothing_is_confirmed_while_a_process_cannot_be_killed(server: Server) -> None:
     server.lend(EVENING + 5)
@@ -87,6 +90,7 @@ def test_nothing_is_confirmed_while_a_process_cannot_be_killed(server: Server) -
     assert server.api.receipt.at.timestamp() >= EVENING + 20
 
 
+@pytest.mark.costly
 @pytest.mark.contract("B19.4")
 def test_the_end_of_a_drain_is_confirmed_within_the_wait_even_without_a_cordon(server: Server) -> None:
     server.lend()
@@ -96,6 +100,7 @@ def test_the_end_of_a_drain_is_confirmed_within_the_wait_even_without_a_cordon(s
     assert server.api.receipt.cause is StopCause.DRAINED
 
 
+@pytest.mark.costly
 @pytest.mark.contract("B19.4")
 @pytest.mark.parametrize(("first", "second"), [(SOON, SOON + 25), (SOON + HOUR, SOON), (None, SOON)])
 def test_it_keeps_the_last_time_that_it_heard(server: Server, first: int | None, second: int) -> None:
@@ -115,6 +120,7 @@ def test_a_time_is_lifted_by_an_explicit_value(server: Server) -> None:
     assert server.processes.keys() == cluster
 
 
+@pytest.mark.costly
 @pytest.mark.contract("B19.4")
 def test_other_text_on_the_node_changes_nothing_and_is_never_run(server: Server) -> None:
     cluster = server.lend(SOON + 35)
@@ -131,6 +137,7 @@ def test_other_text_on_the_node_changes_nothing_and_is_never_run(server: Server)
     assert not (server.root / "ran").exists()
 
 
+@pytest.mark.costly
 @pytest.mark.contract("B19.4")
 @pytest.mark.parametrize(
     "fault",
@@ -144,6 +151,7 @@ def test_a_broken_connection_neither_delays_nor_hastens_the_stop(server: Server,
     assert server.command("status").code == 0
 
 
+@pytest.mark.costly
 def test_a_disk_that_takes_no_writes_does_not_prevent_the_stop(server: Server) -> None:
     cluster = server.lend()
     shutil.rmtree(server.root / "var/lib/fivespot-host")
@@ -153,6 +161,7 @@ def test_a_disk_that_takes_no_writes_does_not_prevent_the_stop(server: Server) -
     assert not server.start_kubelet()
 
 
+@pytest.mark.costly
 @pytest.mark.contract("B19.6")
 @pytest.mark.parametrize("error", [2 * HOUR, -2 * HOUR])
 def test_a_clock_that_is_wrong_and_is_then_set_changes_nothing(server: Server, error: int) -> None:
@@ -163,6 +172,7 @@ def test_a_clock_that_is_wrong_and_is_then_set_changes_nothing(server: Server, e
     assert_stops_at(server, cluster, SOON)
 
 
+@pytest.mark.costly
 @pytest.mark.contract("B19.6")
 def test_a_wrong_clock_is_corrected_after_a_boot_without_a_network(server: Server) -> None:
     server.clock_error = 2 * HOUR
@@ -175,6 +185,7 @@ def test_a_wrong_clock_is_corrected_after_a_boot_without_a_network(server: Serve
     assert server.command("status").code == 0
 
 
+@pytest.mark.costly
 @pytest.mark.contract("B19.6")
 @pytest.mark.parametrize(("error", "off_for", "lent"), [(2 * HOUR, 60, True), (-2 * HOUR, HOUR, False)])
 def test_after_a_boot_the_kubelet_waits_for_the_time_of_the_cluster(
@@ -192,6 +203,7 @@ def test_after_a_boot_the_kubelet_waits_for_the_time_of_the_cluster(
     assert (server.api.receipt is None) == lent
 
 
+@pytest.mark.costly
 @pytest.mark.contract("B19.6")
 def test_the_kubelet_stays_stopped_over_a_boot_also_with_a_new_certificate(server: Server) -> None:
     cluster = server.lend(EVENING + 10)
@@ -205,6 +217,7 @@ def test_the_kubelet_stays_stopped_over_a_boot_also_with_a_new_certificate(serve
     assert server.api.receipt == receipt
 
 
+@pytest.mark.costly
 @pytest.mark.contract("B19.4")
 @pytest.mark.parametrize("left", [STOP_NOW, STOP_NEVER, EVENING - 12 * HOUR])
 def test_the_label_of_an_earlier_lending_is_ignored(server: Server, left: object) -> None:
@@ -214,6 +227,7 @@ def test_the_label_of_an_earlier_lending_is_ignored(server: Server, left: object
     assert server.api.receipt.cause is StopCause.DEADLINE
 
 
+@pytest.mark.costly
 def test_the_node_of_an_earlier_lending_is_heard_once_it_has_a_new_label(server: Server) -> None:
     server.api.register(age=24 * HOUR)
     server.api.label(STOP_NOW)
@@ -225,6 +239,7 @@ def test_the_node_of_an_earlier_lending_is_heard_once_it_has_a_new_label(server:
     assert server.api.receipt.cause is StopCause.DRAINED
 
 
+@pytest.mark.costly
 @pytest.mark.contract("B19.4")
 @pytest.mark.parametrize("removal", ["node deleted", "reset that misses the containers"])
 def test_a_lending_ends_when_the_server_is_removed_without_a_word(server: Server, removal: str) -> None:
@@ -238,6 +253,7 @@ def test_a_lending_ends_when_the_server_is_removed_without_a_word(server: Server
     assert_asks_no_more(server)
 
 
+@pytest.mark.costly
 @pytest.mark.contract("B19.4")
 @pytest.mark.parametrize("registers_after", [4, 17])
 def test_a_lending_ends_with_a_node_that_came_after_the_first_request(server: Server, monkeypatch, registers_after):
@@ -256,6 +272,7 @@ def test_a_lending_ends_with_a_node_that_came_after_the_first_request(server: Se
     assert not server.processes
 
 
+@pytest.mark.costly
 @pytest.mark.contract("B19.7")
 def test_the_receipt_is_repeated_until_the_node_is_gone(server: Server) -> None:
     server.lend()
@@ -270,6 +287,7 @@ def test_the_receipt_is_repeated_until_the_node_is_gone(server: Server) -> None:
     assert_asks_no_more(server)
 
 
+@pytest.mark.costly
 @pytest.mark.contract("B19.7")
 def test_another_server_with_the_same_node_name_gets_no_receipt(server: Server) -> None:
     server.lend()
@@ -280,6 +298,7 @@ def test_another_server_with_the_same_node_name_gets_no_receipt(server: Server) 
     assert_asks_no_more(server)
 
 
+@pytest.mark.costly
 @pytest.mark.contract("B19.4")
 @pytest.mark.parametrize(
     ("cordoned", "fault", "interval"),

@@ -63,6 +63,7 @@ async def set_tide(schedules, **status):
     await schedules.cluster.client.patch(shipped_resource("Tide"), key_of(TIDE), patch, subresource="status")
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize(("lag", "close"), [("0s", "03:00"), ("25m", "03:25")])
 async def test_a_close_that_no_missing_member_can_prevent_is_certain_at_every_level(schedules, lag, close):
     it = composite("it", all=[EARLY, ON], lagTime=lag)

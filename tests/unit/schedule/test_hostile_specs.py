@@ -25,7 +25,6 @@ from fivespot.schedule import (
     parse_time,
 )
 from fivespot.schedule.errors import ScheduleError
-from support.sweeps import first
 
 Json = dict[str, Any]
 
@@ -48,6 +47,7 @@ WORDS = st.sampled_from([*PARTS.split(), " ", "24 Dec 2027", "\0", "\n"])
 TEXTS = st.one_of(st.text(max_size=40), st.lists(WORDS, max_size=6).map("".join))
 
 
+@pytest.mark.costly
 @settings(max_examples=400, deadline=None)
 @given(TEXTS)
 def test_a_parser_reads_a_text_or_refuses_it_with_words(text: str) -> None:
@@ -60,6 +60,7 @@ def test_a_parser_reads_a_text_or_refuses_it_with_words(text: str) -> None:
         assert words
 
 
+@pytest.mark.costly
 @settings(max_examples=200, deadline=None)
 @given(TEXTS)
 def test_a_suggestion_is_a_value_that_the_parser_takes(text: str) -> None:
@@ -100,7 +101,8 @@ earlyCloses lateOpens specialSessions breaks base overrides
 """
 
 
-@pytest.mark.parametrize("kind", first(2, sorted(SHIPPED)))
+@pytest.mark.costly
+@pytest.mark.parametrize("kind", sorted(SHIPPED))
 @settings(max_examples=200, deadline=None)
 @given(st.dictionaries(st.sampled_from(FIELDS.split()), VALUES, max_size=4))
 def test_a_spec_is_read_or_invalid_and_never_a_failure_of_the_code(kind: str, spec: Json) -> None:

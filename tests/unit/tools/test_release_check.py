@@ -76,6 +76,7 @@ def test_the_sources_of_every_step_exist():
     assert [source for step in STEPS for source in step.sources if not any(REPOSITORY.glob(f"{source}*"))] == []
 
 
+@pytest.mark.costly
 def test_the_code_of_every_proof_and_the_pages_that_it_runs_are_inputs(tmp_path):
     # A source distribution has no Git repository.
     for folder in ("docs", "tests"):

@@ -57,6 +57,7 @@ async def night():
         yield Night(system)
 
 
+@pytest.mark.costly
 async def test_after_a_late_extension_the_machine_returns_at_the_old_close(night):
     await night.lend("00:00", "01:00")
     assert await night.preview(45) == (None, [])
@@ -80,6 +81,7 @@ async def test_nothing_is_foreseen_for_a_server_that_another_name_has_taken_back
     assert await night.preview(10) == (None, [])
 
 
+@pytest.mark.costly
 async def test_a_hold_with_an_end_postpones_the_drain_and_a_pause_beside_it_has_no_end(night):
     await night.lend("00:00", "01:00")
     await night.row(5)
@@ -90,6 +92,7 @@ async def test_a_hold_with_an_end_postpones_the_drain_and_a_pause_beside_it_has_
     assert await night.preview(15) == (None, [])
 
 
+@pytest.mark.costly
 async def test_a_server_that_is_overdue_through_the_next_window_names_its_first_deadline_with_the_day(night):
     await asyncio.sleep(23 * 3600)
     windows = [{"days": ["mon"], "start": "23:00", "end": "23:45"}, {"days": ["tue"], "start": "00:10", "end": "00:40"}]

@@ -203,6 +203,7 @@ async def test_a_revoked_right_takes_the_rows_back_within_a_minute(cluster: Embe
         assert await status(page) == 403
 
 
+@pytest.mark.costly
 async def test_a_stream_ends_when_rights_cannot_be_checked(cluster: EmbeddedCluster) -> None:
     viewers = Rights(("", MACHINES)).viewers(cluster)
     async with served(cluster, viewers) as (page, _), reading(page, machine="ours/m") as reader:
@@ -278,6 +279,7 @@ async def test_a_mirror_is_foreseen_only_while_it_is_granted(cluster: EmbeddedCl
         assert "theirs/ScheduleGrant" not in reader.text
 
 
+@pytest.mark.costly
 async def test_an_outage_of_the_api_server_is_announced_and_remembered(cluster: EmbeddedCluster) -> None:
     async with served(cluster, OWNER) as (page, _), reading(page) as reader:
         cluster.faults.add(Rule(Unavailable(), resource=MACHINES))

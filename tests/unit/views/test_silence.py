@@ -112,6 +112,7 @@ def site(installed):
     found.fleet.stop()
 
 
+@pytest.mark.costly
 @pytest.mark.contract("B4.11")
 def test_a_capacity_and_a_set_whose_controller_missed_the_close_are_out_of_date(site):
     assert site.all_problems() == [[], [], []]
@@ -122,6 +123,7 @@ def test_a_capacity_and_a_set_whose_controller_missed_the_close_are_out_of_date(
     assert site.why("scap/batch")["remedies"][0]["code"] == "CheckManager"
 
 
+@pytest.mark.costly
 @pytest.mark.contract("B4.11")
 def test_nothing_is_as_wanted_behind_a_schedule_that_missed_its_close_and_doctor_says_so_once(site):
     foretold = site.why("desk")["schedule"]["message"]
@@ -138,6 +140,7 @@ def test_nothing_is_as_wanted_behind_a_schedule_that_missed_its_close_and_doctor
     assert (site.all_problems(), site.errors()) == ([[], [], []], [])
 
 
+@pytest.mark.costly
 @pytest.mark.contract("B4.11")
 @pytest.mark.parametrize("booking_seen", [True, False])
 def test_a_server_that_outlasts_its_deadline_while_no_manager_runs_is_late_and_so_is_its_set(site, booking_seen):
@@ -157,6 +160,7 @@ def test_a_server_that_outlasts_its_deadline_while_no_manager_runs_is_late_and_s
     assert site.row_problems(MACHINES, "rack-2") == ["Late"]
 
 
+@pytest.mark.costly
 @pytest.mark.contract("B4.10")
 def test_what_causes_a_late_start_is_shown_beside_it_and_stays_after_the_close(site):
     site.add_capacity("mistyped")
@@ -176,6 +180,7 @@ def test_refusals_of_a_set_say_what_to_name_instead(site):
     assert "TimeBasedSpotSchedule/shift" in site.rig.refusal(f"override list {site.namespace}/sms/rack")
 
 
+@pytest.mark.costly
 @pytest.mark.contract("B14.11")
 @pytest.mark.parametrize(("outage", "unseen"), [(60, 0), (3600, 1)])
 def test_a_close_that_no_manager_saw_gives_no_hand_back_on_time(site, outage, unseen):
@@ -187,6 +192,7 @@ def test_a_close_that_no_manager_saw_gives_no_hand_back_on_time(site, outage, un
     assert (total["handbacks"], total["unseenHandbacks"], total["backOnTime"]) == (1, unseen, 1 - unseen)
 
 
+@pytest.mark.costly
 @pytest.mark.contract("B14.11")
 def test_a_reclaim_that_waited_for_a_manager_gives_no_hand_back_on_time(site):
     site.machines.stop()

@@ -170,6 +170,7 @@ def test_of_a_fleet_the_failed_machines_come_first_and_keys_reach_the_rest(told:
     assert "+ s-04" in picture(told, keys="s")
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize("failed", [2, 25])
 def test_trouble_stays_on_a_small_screen_wherever_the_cursor_is(told: Told, failed: int) -> None:
     for number in range(40):

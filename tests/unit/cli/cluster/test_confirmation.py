@@ -135,6 +135,7 @@ def lab(rig):
     rig.cluster.faults.clear()
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize("guarded", [False, True])
 def test_an_ordinary_night_raises_nothing_and_only_a_receipt_is_called_a_confirmation(rig, lab, guarded):
     lab.lend(guarded=guarded)
@@ -148,6 +149,7 @@ def test_an_ordinary_night_raises_nothing_and_only_a_receipt_is_called_a_confirm
     assert "no hand-back to confirm" in rig.refusal("confirm desk")
 
 
+@pytest.mark.costly
 @pytest.mark.contract("B18.12")
 @pytest.mark.parametrize(("step", "in_doubt"), [("run command", True), ("connect to host", False)])
 def test_a_join_that_broke_off_is_in_doubt_everywhere(rig, lab, step, in_doubt):
@@ -161,6 +163,7 @@ def test_a_join_that_broke_off_is_in_doubt_everywhere(rig, lab, step, in_doubt):
     assert rig.json("report desk")["total"]["unconfirmedHandbacks"] == in_doubt
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize("guarded", [False, True])
 def test_a_server_that_is_cut_off_is_in_doubt_everywhere_until_it_joins_again(rig, lab, guarded):
     lab.lend(guarded=guarded)
@@ -183,6 +186,7 @@ def test_a_server_that_is_cut_off_is_in_doubt_everywhere_until_it_joins_again(ri
     assert f'fivespot_machine_unconfirmed_handbacks_total{{namespace="{rig.namespace}"}} 1' in lab.metrics()
 
 
+@pytest.mark.costly
 def test_a_confirmation_ends_one_hand_back_and_no_later_one(rig, lab):
     lab.lend(guarded=True)
     lab.call(lab.host.fail, "off")
@@ -229,6 +233,7 @@ def test_a_set_is_confirmed_with_all_its_open_hand_backs(rig, lab):
     assert not lab.in_doubt()
 
 
+@pytest.mark.costly
 @pytest.mark.contract("B18.15")
 def test_a_silent_server_is_neither_late_nor_back_while_its_provider_is_slow(rig, lab):
     lab.lend(guarded=True, deleteAfterSeconds=480)
@@ -247,6 +252,7 @@ def test_a_silent_server_is_neither_late_nor_back_while_its_provider_is_slow(rig
     assert f'fivespot_machine_silent_handbacks_total{{namespace="{rig.namespace}"}} 1' in lab.metrics()
 
 
+@pytest.mark.costly
 @pytest.mark.contract("B18.15")
 def test_a_receipt_counts_beside_a_doubt_about_the_former_server(rig, lab):
     lab.lend(guarded=True)
@@ -258,6 +264,7 @@ def test_a_receipt_counts_beside_a_doubt_about_the_former_server(rig, lab):
     assert lab.address in rig.run("why desk").stdout
 
 
+@pytest.mark.costly
 @pytest.mark.contract("B12.8")
 def test_every_view_keeps_the_cause_of_a_missed_start_by_day(rig, lab):
     lab.lend(guarded=True)
@@ -288,6 +295,7 @@ def test_of_several_hand_backs_one_is_named_and_no_confirmation_erases_another(r
     assert rig.get()["metadata"]["annotations"] == {names.ANNOTATION_CONFIRMED: "one"}
 
 
+@pytest.mark.costly
 def test_a_server_with_a_receipt_is_the_owners_although_its_provider_is_slow(rig, lab):
     lab.lend(guarded=True, deleteAfterSeconds=720)
     lab.until(23)
@@ -296,6 +304,7 @@ def test_a_server_with_a_receipt_is_the_owners_although_its_provider_is_slow(rig
     assert rig.json("why desk")["health"]["problems"] == []
 
 
+@pytest.mark.costly
 def test_after_a_take_back_the_owner_reads_when_the_server_is_lent_again(rig, lab):
     lab.lend(guarded=True)
     lab.call(lab.host.take_back)
@@ -305,6 +314,7 @@ def test_after_a_take_back_the_owner_reads_when_the_server_is_lent_again(rig, la
     assert lab.clock(40) in lab.standing()["note"]
 
 
+@pytest.mark.costly
 def test_a_take_back_that_no_close_will_end_has_a_remedy(rig, lab):
     lab.lend(guarded=True)
     lab.call(lab.host.take_back)
@@ -321,6 +331,7 @@ def test_a_take_back_that_no_close_will_end_has_a_remedy(rig, lab):
     assert lab.call(lambda: lab.host.running)
 
 
+@pytest.mark.costly
 @pytest.mark.contract("D9.4")
 def test_a_removed_member_whose_take_back_has_no_end_stays_until_it_is_deleted_as_advised(rig, lab):
     lab.lend(guarded=True)
@@ -347,6 +358,7 @@ def branch_of_bench(rig, root):
     return branch
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize("old_name_moves", [False, True])
 def test_the_views_of_a_servers_new_name_keep_the_doubt(rig, lab, old_name_moves):
     lab.lend(guarded=False)
@@ -396,6 +408,7 @@ def test_unhook_lets_a_deletion_end_without_a_manager_and_leaves_the_hooks_of_ot
     assert machine.find() is None
 
 
+@pytest.mark.costly
 def test_a_former_name_shows_the_latest_receipt_and_says_who_lends_the_server_without_its_booking(rig, lab):
     lab.lend(guarded=True)
     rig.of(SETS, "lab").edit(template={"spec": {"owners": {"users": ["user4"]}}})
@@ -413,6 +426,7 @@ def test_a_former_name_shows_the_latest_receipt_and_says_who_lends_the_server_wi
     assert lab.desk.find() is None
 
 
+@pytest.mark.costly
 @pytest.mark.contract("B18.17")
 def test_a_server_that_is_off_stays_one_problem_when_a_health_check_replaces_its_machine(rig, lab):
     def told():

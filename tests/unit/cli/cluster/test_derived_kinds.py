@@ -59,6 +59,7 @@ def test_why_tree_and_timeline_follow_the_references(rig: Rig) -> None:
     assert rig.json("timeline batch --to +13h")["transitions"] == noon
 
 
+@pytest.mark.costly
 def test_an_override_keeps_a_machine_up_when_the_value_falls(rig: Rig, prometheus: ScriptedPrometheus) -> None:
     assert "--for or --until keeps it so" in rig.run("override set promsched/busy --on").output
     assert "stays active until" in rig.run("override set promsched/busy --on --for 1h").output

@@ -68,6 +68,7 @@ def test_why_of_a_schedule_names_the_capacities_that_use_it(lent):
     assert "scap/rival" in lent.run("why ms/hours").stdout
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize("command", ["hold", "reclaim"])
 def test_a_hold_or_a_reclaim_says_that_it_does_not_reach_a_capacity(lent, command):
     assert "patch scap web" in lent.refusal(f"{command} scap/web --for 1h")

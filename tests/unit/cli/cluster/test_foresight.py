@@ -25,6 +25,7 @@ from fivespot.testing.system import EmbeddedSystem
 from fivespot.testing.virtual_time import VirtualTimeLoop
 from support.page import page_rows
 from support.rig import is_deleting
+from support.sweeps import first
 from support.ui_fleet import HOURS
 from unit.controllers.scheduledmachine.limits.leases import lease
 
@@ -196,9 +197,9 @@ def in_the_timeline(rig):
     return None
 
 
-@pytest.mark.parametrize("seed", SEEDS)
-@pytest.mark.parametrize("name", ["desk", "twin"])
-@pytest.mark.parametrize("control", [row.name for row in ORDER])
+@pytest.mark.parametrize("seed", first(1, SEEDS))
+@pytest.mark.parametrize("name", first(1, ["desk", "twin"]))
+@pytest.mark.parametrize("control", first(5, [row.name for row in ORDER]))
 def test_a_machine_runs_in_exactly_the_minutes_that_were_foreseen(rig, hour, control, name, seed):
     hour.create(guarded=control == ON_THE_HOST)
     hour.wait_until(hour.minute + 0.05)

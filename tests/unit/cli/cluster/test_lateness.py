@@ -229,6 +229,7 @@ def test_doctor_groups_hosts_that_miss_one_deadline_by_what_keeps_them(rig: Rig)
     assert plain(rig.named("slow-1").status["message"]) in late[0]["problem"]
 
 
+@pytest.mark.costly
 def test_the_page_keeps_the_end_of_a_shutdown_when_its_grace_period_is_over(rig: Rig) -> None:
     rig.edit(gracefulShutdownTimeout="20m", nodeDrainTimeout="15m")
     rig.of(rig.system.family.machine).edit(deleteAfterSeconds=600)

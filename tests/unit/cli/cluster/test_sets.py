@@ -61,6 +61,7 @@ def test_a_set_in_order_is_one_branch_and_one_row_of_the_report(fleet, rig):
     assert findings(rig) == set()
 
 
+@pytest.mark.costly
 def test_hosts_in_trouble_are_named_and_come_first(fleet, rig):
     create(rig, [{"name": "a"}, {"name": "b", "infrastructure": {"create": "Fail"}}, {"name": "web"}], wait=200)
     assert rig.run("why sms/lab").exit_code == 1
@@ -88,6 +89,7 @@ def test_why_points_to_the_set_where_that_decides(fleet, rig):
     assert commands[0] == f"kubectl -n {rig.namespace} edit sms lab"
 
 
+@pytest.mark.costly
 def test_why_leads_to_the_booking_that_keeps_a_removed_host(fleet, rig):
     create(rig, hosts("ab"))
     rig.run("reclaim a --from 2033-01-01T00:00:00Z --for 1h")
@@ -124,6 +126,7 @@ def test_doctor_finds_a_member_whose_set_is_gone(fleet, rig):
     assert findings(rig) == {"SetMissing"}
 
 
+@pytest.mark.costly
 def test_a_removed_host_stays_in_the_report_and_doctor_explains_one_that_outlives_its_set(fleet, rig):
     create(rig, hosts("ab"), wait=1000)
     rig.of(SETS, "lab").edit(hosts=hosts("a"))
@@ -139,6 +142,7 @@ def test_a_removed_host_stays_in_the_report_and_doctor_explains_one_that_outlive
     assert findings(rig) == {"MemberKept"}
 
 
+@pytest.mark.costly
 def test_the_commands_lead_to_a_booking_after_its_host_is_renamed_or_moved(fleet, rig):
     create(rig, [{"name": "old", "hostID": "1"}, {"name": "moved", "hostID": "2"}])
     rig.run("reclaim old moved --from 2033-01-01T00:00:00Z --for 1h")
@@ -157,6 +161,7 @@ def test_the_commands_lead_to_a_booking_after_its_host_is_renamed_or_moved(fleet
     assert rig.named("moved").status["phase"] == "Active"
 
 
+@pytest.mark.costly
 @pytest.mark.contract("B15.7")
 def test_every_booking_of_a_former_name_is_foreseen_and_listed_after_an_edit_of_the_address(fleet, rig):
     def listed(name, address):
@@ -204,6 +209,7 @@ def test_why_prints_a_cause_once_and_counts_more_hosts_than_the_status_names(fle
     assert (text.count("prdo"), "and 17 more" in text) == (1, True)
 
 
+@pytest.mark.costly
 def test_a_host_with_its_own_hours_is_in_order_while_those_of_the_set_are_closed(fleet, rig):
     rig.of(SWITCHES, "away").add({"enabled": True})
     create(rig, [{"name": "a"}, {"name": "b", "schedule": template()["spec"]["schedule"] | {"name": "away"}}])
@@ -220,6 +226,7 @@ def test_a_host_with_its_own_hours_is_in_order_while_those_of_the_set_are_closed
     assert len(rig.json("report sms/lab --by schedule")["rows"]) == 2
 
 
+@pytest.mark.costly
 def test_every_view_says_whose_server_is_late_and_where_it_is(fleet, rig):
     stuck = {"address": "198.51.100.77", "delete": "Never"}
     create(rig, [{"name": "a", "owners": {"groups": ["acoustics"]}, "infrastructure": stuck}, {"name": "b"}])

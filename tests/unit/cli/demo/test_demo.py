@@ -130,6 +130,7 @@ def test_the_lab_is_lent_for_a_night_and_the_silent_server_is_named_with_its_own
     assert running.returncode == 0
 
 
+@pytest.mark.costly
 def test_ctrl_c_during_the_past_week_leaves_nothing(tmp_path: Path) -> None:
     with demo(tmp_path, "--scenario", "lab", "--kubeconfig", "mine") as running:
         assert running.stderr is not None
@@ -264,6 +265,7 @@ def test_keys_skip_kill_change_the_pace_and_quit_during_a_pause(tmp_path: Path) 
     assert (dialogue, running.returncode) == ([], 0)
 
 
+@pytest.mark.costly
 def test_an_unusable_port_is_reported_in_one_line(tmp_path: Path) -> None:
     with socket.create_server(("127.0.0.1", 0)) as taken:
         port = str(taken.getsockname()[1])
@@ -274,6 +276,7 @@ def test_an_unusable_port_is_reported_in_one_line(tmp_path: Path) -> None:
     assert list(tmp_path.iterdir()) == []
 
 
+@pytest.mark.costly
 def test_all_missing_libraries_are_named_at_once(tmp_path: Path) -> None:
     code = "import sys; sys.modules['rich'] = sys.modules['cel_expr_python'] = None; sys.stdout.isatty = lambda: True; "
     told = refused(tmp_path, sys.executable, "-c", f"{code}from fivespot.cli import main; main()", "demo")
@@ -295,6 +298,7 @@ def test_lines_need_no_drawing_library(tmp_path: Path) -> None:
     assert done.returncode == 0, done.stderr
 
 
+@pytest.mark.costly
 def test_a_library_that_is_missing_is_named(tmp_path: Path) -> None:
     told = refused(tmp_path, sys.executable, "-c", WITHOUT.format("cel_expr_python"), "demo", "--headless")
     assert told == f"fivespot: cel-expr-python is not installed; {INSTALL}\n"

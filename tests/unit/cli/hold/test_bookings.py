@@ -106,6 +106,7 @@ def test_nothing_is_written_after_a_mistake(rig):
     assert keys(rig) == []
 
 
+@pytest.mark.costly
 def test_the_timeline_foresees_what_the_controller_does_between_bookings(rig):
     at = {minutes: later(rig, minutes) for minutes in (13, 20, 30, 35, 40, 53, 60, 70)}
     for start, end in ((20, 30), (35, 40), (60, 70)):

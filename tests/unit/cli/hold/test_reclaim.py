@@ -137,6 +137,7 @@ def test_ones_own_reclaim_is_shortened_only_by_force(rig: Rig, first: str, choic
     assert shortened.until < stored(rig).until
 
 
+@pytest.mark.costly
 def test_ending_the_reclaims_of_a_group_leaves_a_machine_that_was_taken_out_for_good(rig: Rig) -> None:
     rig.named("db").create()
     rig.run("reclaim web --until forever")

@@ -115,6 +115,7 @@ def as_csv(rows, serial, random):
     return text.getvalue().encode(random.choice(["utf-8", "utf-8-sig", "utf-16", "cp1252"]))
 
 
+@pytest.mark.costly
 @settings(max_examples=40)
 @given(BLOCKS, st.randoms(use_true_random=True))
 def test_a_list_comes_back_as_it_was_written_and_every_other_row_is_accounted_for(blocks, random):

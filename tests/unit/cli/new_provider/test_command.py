@@ -83,6 +83,7 @@ def test_every_template_is_used_and_filled(project: Path) -> None:
     assert not [path for path, text in texts.items() if re.search(r"@[A-Z]+@", text)]
 
 
+@pytest.mark.costly
 def test_manifests_belong_together(project: Path) -> None:
     manifests = project / "manifests"
     listed = yaml.safe_load((manifests / "kustomization.yaml").read_text())["resources"]

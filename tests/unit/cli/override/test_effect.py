@@ -176,6 +176,7 @@ def test_the_remaining_verdict_is_described() -> None:
     )
 
 
+@pytest.mark.costly
 @given(
     active=st.booleans(),
     minutes=st.integers(1, 20_000),

@@ -43,6 +43,7 @@ def report(stored, month, zone, now=NOW):
     return build_report([record], month, "machine", now, load_zone(zone))
 
 
+@pytest.mark.costly
 @pytest.mark.contract("B14.7")
 @pytest.mark.parametrize("zone", ["Europe/Berlin", "America/Los_Angeles", "Pacific/Kiritimati", "Etc/GMT+12"])
 @pytest.mark.parametrize("seed", range(2))
@@ -130,6 +131,7 @@ def test_absurd_years_in_one_status_do_not_cost_the_report(change) -> None:
     assert set(nights(found, found.total)) <= set(dates(found))
 
 
+@pytest.mark.costly
 def test_a_picture_of_more_hosts_than_fit_has_the_worst() -> None:
     def picture(late):
         histories = [read_history(nightly(1))] * 70 + [read_history(nightly(1, apr20={"late": late}))]

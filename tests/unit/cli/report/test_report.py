@@ -121,6 +121,7 @@ def test_a_narrow_table_has_every_figure_and_the_whole_of_a_long_name(width, nam
     assert narrow.split("\n\n")[1].count("z") == owner.count("z")
 
 
+@pytest.mark.costly
 def test_only_a_terminal_that_is_too_narrow_changes_the_table(rig, monkeypatch) -> None:
     rig.wait(3600)
     monkeypatch.setenv("COLUMNS", "80")
@@ -146,6 +147,7 @@ def test_names_that_a_spreadsheet_leaves_alone_stay_plain(name) -> None:
     assert [row["name"] for row in csv.DictReader(text.splitlines())] == [name]
 
 
+@pytest.mark.costly
 def test_the_picture_shows_the_figures() -> None:
     pictures = [draw(build_report(FLEET, month, "machine", NOW)) for month in ("2027-01", "2027-01", "2027-02")]
     assert pictures[0].startswith(b"\x89PNG")
@@ -178,6 +180,7 @@ def test_a_host_that_never_came_up_did_nothing_on_time() -> None:
     assert shares == [(0, None, 1), (1, 0.5, 0.5), (0.1, 0.5, 0.95)]
 
 
+@pytest.mark.costly
 def test_each_owner_has_the_hours_of_their_machines_and_the_total_has_them_once(rig) -> None:
     rig.edit(owners={"users": ["ada"], "groups": ["physics"]})
     rig.named("second").create(owners={"users": ["ada"]})

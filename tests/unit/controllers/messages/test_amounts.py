@@ -61,6 +61,7 @@ async def test_a_start_in_a_window_that_never_closes_is_told_after_three_days(po
     assert "no route" in message.body
 
 
+@pytest.mark.costly
 @pytest.mark.virtual_time
 @pytest.mark.contract("G1")
 async def test_two_thousand_servers_that_become_late_within_a_minute_give_one_readable_message(post):

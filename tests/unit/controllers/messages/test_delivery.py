@@ -167,6 +167,7 @@ async def test_a_mail_that_reached_some_of_its_recipients_fails_but_is_not_to_be
     assert "550" in failure
 
 
+@pytest.mark.costly
 @pytest.mark.contract("G5")
 async def test_a_server_that_hangs_takes_few_threads_and_delays_no_other(mail, webhook):
     webhook.may_answer.clear()

@@ -22,6 +22,7 @@ def move_to_spare(night):
     night.rig.edit(infrastructureSpec={"spec": {"address": SPARE}})
 
 
+@pytest.mark.costly
 @pytest.mark.contract("B18.14", "B18.15", "B12.7")
 @pytest.mark.parametrize(("fault", "teardown"), [("off", 0), ("cut off", 400)])
 async def test_nobody_hears_of_a_silent_guard_that_knew_its_time(tmp_path, fault, teardown):
@@ -35,6 +36,7 @@ async def test_nobody_hears_of_a_silent_guard_that_knew_its_time(tmp_path, fault
         assert night.returns == {"not confirmed": 1}
 
 
+@pytest.mark.costly
 @pytest.mark.contract("B18.14")
 @pytest.mark.parametrize("heard", [True, False])
 async def test_an_earlier_time_is_relied_on_only_if_it_came_before_the_silence(tmp_path, heard):
@@ -89,6 +91,7 @@ async def test_a_short_outage_at_the_start_of_the_drain_loses_no_receipt(tmp_pat
         assert (night.returns, post.counts()) == ({"on time": 1}, {})
 
 
+@pytest.mark.costly
 @pytest.mark.contract("G1.1")
 async def test_each_unconfirmed_hand_back_is_told_and_ends_by_itself(tmp_path):
     async with lent_with_messages(tmp_path, guard=False) as (night, post):
@@ -107,6 +110,7 @@ async def test_each_unconfirmed_hand_back_is_told_and_ends_by_itself(tmp_path):
             assert named == [[ADDRESS], [SPARE], [ADDRESS]]
 
 
+@pytest.mark.costly
 @pytest.mark.contract("G1.1")
 async def test_a_late_server_is_named_by_the_address_of_its_machine(tmp_path):
     async with lent_with_messages(tmp_path, guard=False, **slow_provider(900)) as (night, post):
@@ -116,6 +120,7 @@ async def test_a_late_server_is_named_by_the_address_of_its_machine(tmp_path):
         assert all(ADDRESS in message.body for [message] in post.inboxes.values())
 
 
+@pytest.mark.costly
 @pytest.mark.contract("G10")
 @pytest.mark.parametrize("back", [28, 95])
 async def test_only_the_operators_hear_of_an_absent_manager_and_only_once(tmp_path, back):
@@ -140,6 +145,7 @@ async def test_the_owner_hears_of_a_booking_that_no_manager_has_passed_to_the_gu
         assert post.counts() == EVERYBODY_ONCE
 
 
+@pytest.mark.costly
 @pytest.mark.contract("G10", "B12.7")
 @pytest.mark.parametrize("silent", [False, True])
 async def test_the_operators_hear_of_a_machine_that_stays_for_an_hour(tmp_path, silent):
@@ -156,6 +162,7 @@ async def test_the_operators_hear_of_a_machine_that_stays_for_an_hour(tmp_path, 
         assert "late" not in night.returns
 
 
+@pytest.mark.costly
 @pytest.mark.contract("G13", "B18.16")
 async def test_joins_that_break_off_are_told_once_and_hide_no_later_lending(tmp_path):
     failure = "failed to provision RemoteMachine: failed to run command: Process exited with status 7"

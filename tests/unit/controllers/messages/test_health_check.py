@@ -35,6 +35,7 @@ def is_back(night):
     return health_of(night.status, night.rig.get()["metadata"]["generation"]).back
 
 
+@pytest.mark.costly
 async def test_a_server_that_stays_cut_off_is_replaced_once_and_alarms_nobody(tmp_path):
     async with cut_off_at_20(tmp_path) as (night, post):
         await night.until(110)
@@ -51,6 +52,7 @@ async def test_a_server_that_stays_cut_off_is_replaced_once_and_alarms_nobody(tm
         assert post.counts() == {}
 
 
+@pytest.mark.costly
 async def test_a_server_that_returns_is_lent_again_and_back_on_time(tmp_path):
     async with cut_off_at_20(tmp_path) as (night, post):
         assert replacements(night) == 1
@@ -91,6 +93,7 @@ WANTED_BACK = {
 }
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize("how", WANTED_BACK)
 async def test_everybody_is_told_if_it_is_wanted_back_before_its_guard_stops(tmp_path, how):
     async with cut_off_at_20(tmp_path) as (night, post):
@@ -102,6 +105,7 @@ async def test_everybody_is_told_if_it_is_wanted_back_before_its_guard_stops(tmp
         assert all(ADDRESS in message.body for [message] in post.inboxes.values())
 
 
+@pytest.mark.costly
 async def test_a_reclaim_is_told_although_the_name_has_moved_to_another_server(tmp_path):
     async with cut_off_at_20(tmp_path) as (night, post):
         night.rig.edit(infrastructureSpec={"spec": {"address": "192.0.2.99", **SSH}})

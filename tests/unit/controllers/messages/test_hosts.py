@@ -11,6 +11,7 @@ from support.nights import ADDRESS
 pytestmark = pytest.mark.virtual_time
 
 
+@pytest.mark.costly
 @pytest.mark.contract("G1")
 @pytest.mark.parametrize("cause", ["close", "take-back", "deletion"])
 async def test_a_server_that_its_guard_confirms_as_free_sends_nothing(tmp_path, cause):
@@ -62,6 +63,7 @@ def confirm(machine):
     machine.annotate({names.ANNOTATION_CONFIRMED: handback["machineUID"]})
 
 
+@pytest.mark.costly
 @pytest.mark.contract("G2.1")
 async def test_a_doubt_that_is_erased_with_its_status_ends_only_with_the_next_lending(tmp_path):
     async with lent_with_messages(tmp_path, guard=False) as (night, post):
@@ -76,6 +78,7 @@ async def test_a_doubt_that_is_erased_with_its_status_ends_only_with_the_next_le
         assert post.titles(OWNER)[1:] == ["Your server web is lent again"]
 
 
+@pytest.mark.costly
 @pytest.mark.contract("G2", "B18.11")
 async def test_a_renamed_server_is_back_only_once_it_is_confirmed_under_its_new_name(tmp_path):
     async with lent_with_messages(tmp_path, guard=False) as (night, post):
@@ -93,6 +96,7 @@ async def test_a_renamed_server_is_back_only_once_it_is_confirmed_under_its_new_
         ]
 
 
+@pytest.mark.costly
 @pytest.mark.contract("G2.1")
 @pytest.mark.parametrize("later_address", [ADDRESS, "spare.example"])
 async def test_a_server_is_not_back_under_one_name_while_it_is_in_doubt_under_another(tmp_path, later_address):

@@ -49,6 +49,7 @@ def state(rig):
     return rig.of(("v1", "ConfigMap"), "5spot-messages", SYSTEM_NAMESPACE)
 
 
+@pytest.mark.costly
 @pytest.mark.contract("G1")
 async def test_an_ordinary_night_sends_nothing_and_neither_does_a_late_start(lab):
     rig, post = lab
@@ -86,6 +87,7 @@ async def test_late_servers_give_one_message_to_the_operators_and_to_each_owner_
     assert post.titles(BEN) == ["Your server lab-2 is late", "Your server lab-2 is back"]
 
 
+@pytest.mark.costly
 @pytest.mark.contract("G3")
 async def test_an_owner_hears_of_a_risk_only_in_the_last_hour(lab):
     rig, post = lab
@@ -117,6 +119,7 @@ async def test_a_return_that_is_not_confirmed_ends_when_the_server_has_joined_ag
     assert post.inboxes["chat"][1].minute > NEXT_OPENING
 
 
+@pytest.mark.costly
 @pytest.mark.contract("G2")
 async def test_a_late_server_whose_object_is_deleted_is_not_said_to_be_back(lab_near_close):
     rig, post = lab_near_close
@@ -128,6 +131,7 @@ async def test_a_late_server_whose_object_is_deleted_is_not_said_to_be_back(lab_
     assert ANA in post.inboxes["chat"][1].body
 
 
+@pytest.mark.costly
 @pytest.mark.contract("G1", "G2")
 @pytest.mark.parametrize("node_ready", [True, False])
 async def test_a_deadline_that_passes_under_a_dead_controller_is_told_and_the_next_window_ends_nothing(
@@ -144,6 +148,7 @@ async def test_a_deadline_that_passes_under_a_dead_controller_is_told_and_the_ne
     assert CLOSE < post.inboxes[ANA][0].minute < CLOSE + 2
 
 
+@pytest.mark.costly
 @pytest.mark.contract("G2")
 async def test_a_booking_that_a_dead_controller_has_missed_does_not_end_by_expiring(lab):
     rig, post = lab
@@ -156,6 +161,7 @@ async def test_a_booking_that_a_dead_controller_has_missed_does_not_end_by_expir
     assert "09:20" in late.body
 
 
+@pytest.mark.costly
 @pytest.mark.contract("G2")
 async def test_a_removal_that_is_stuck_into_the_next_window_ends_only_when_the_server_is_lent_again(lab_near_close):
     rig, post = lab_near_close
@@ -167,6 +173,7 @@ async def test_a_removal_that_is_stuck_into_the_next_window_ends_only_when_the_s
     assert post.titles(ANA)[1:] == ["Your server lab-1 is lent again"]
 
 
+@pytest.mark.costly
 @pytest.mark.contract("G6")
 async def test_of_two_replicas_one_sends_and_the_other_goes_on_where_it_died(lab_near_close):
     rig, post = lab_near_close
@@ -187,6 +194,7 @@ async def test_of_two_replicas_one_sends_and_the_other_goes_on_where_it_died(lab
     assert post.titles(ANA) == ["Your server lab-1 is late", "Your server lab-1 is back"]
 
 
+@pytest.mark.costly
 async def test_a_return_that_is_not_confirmed_names_the_address_that_was_lent(lab_near_close):
     rig, post = lab_near_close
     server = lend(rig, 1, ANA)
@@ -219,6 +227,7 @@ def blindness_of(post):
     return blindness
 
 
+@pytest.mark.costly
 @pytest.mark.contract("G2")
 async def test_a_cache_that_cannot_be_filled_ends_nothing(lab_near_close):
     rig, post = lab_near_close
@@ -246,6 +255,7 @@ async def test_a_broken_watch_does_not_make_a_punctual_server_late(lab_near_clos
     assert post.counts() == {}
 
 
+@pytest.mark.costly
 @pytest.mark.contract("G5")
 async def test_a_destination_that_hangs_or_fails_delays_no_other_and_is_retried(lab_near_close):
     rig, post = lab_near_close
@@ -265,6 +275,7 @@ async def test_a_destination_that_hangs_or_fails_delays_no_other_and_is_retried(
     assert not any(read_report(state(rig).get()).destinations.values())
 
 
+@pytest.mark.costly
 @pytest.mark.contract("G5")
 async def test_a_retry_does_not_tell_of_a_problem_that_is_over(lab_near_close):
     rig, post = lab_near_close
@@ -276,6 +287,7 @@ async def test_a_retry_does_not_tell_of_a_problem_that_is_over(lab_near_close):
     assert post.counts() == {"chat": 2}
 
 
+@pytest.mark.costly
 @pytest.mark.contract("G6")
 @pytest.mark.parametrize("second", [-5, 12, 27, 31, 35, 90])
 async def test_a_crash_loses_no_message_and_repeats_at_most_one_at_each_destination(lab_near_close, second):
@@ -299,6 +311,7 @@ async def test_a_crash_loses_no_message_and_repeats_at_most_one_at_each_destinat
     assert post.counts() == {recipient: count + 1 for recipient, count in before.items()}
 
 
+@pytest.mark.costly
 @pytest.mark.contract("G6")
 @pytest.mark.parametrize("mishap", ["deleted", "damaged", "forbidden"])
 async def test_messages_go_out_once_whatever_happens_to_the_config_map(lab_near_close, mishap):
@@ -318,6 +331,7 @@ async def test_messages_go_out_once_whatever_happens_to_the_config_map(lab_near_
     assert post.counts() == {"chat": 1, ANA: 1}
 
 
+@pytest.mark.costly
 @pytest.mark.contract("G7")
 async def test_a_server_that_flaps_is_capped_and_leaves_room_for_one_that_is_late(lab):
     rig, post = lab
@@ -334,6 +348,7 @@ async def test_a_server_that_flaps_is_capped_and_leaves_room_for_one_that_is_lat
     assert all("lab-2" in inbox[-1].body for inbox in post.inboxes.values())
 
 
+@pytest.mark.costly
 @pytest.mark.contract("G4")
 @pytest.mark.parametrize("away", [False, True])
 async def test_the_author_alone_is_told_once_of_a_booking_that_went_with_its_object(lab, away):

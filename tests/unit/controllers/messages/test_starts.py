@@ -36,6 +36,7 @@ def totals_of(desk):
     return read_history(desk.status["history"]).totals(desk.cluster.clock.now())["2026-01"]
 
 
+@pytest.mark.costly
 @pytest.mark.contract("G11", "B12.8", "B12.9")
 async def test_three_missed_windows_are_told_once_with_their_cause_and_once_when_over(tmp_path):
     async with lab(tmp_path, failing=1) as (night, post, desk):
@@ -58,6 +59,7 @@ async def test_three_missed_windows_are_told_once_with_their_cause_and_once_when
         assert (desk.state("StartMissed"), post.counts()) == (None, {"chat": 2})
 
 
+@pytest.mark.costly
 @pytest.mark.contract("G11")
 @pytest.mark.parametrize(
     ("failing", "working", "booked", "told"), [(3, 0, 0, True), (3, 1, 1, True), (3, 1, 0, False), (2, 0, 0, False)]
@@ -79,6 +81,7 @@ async def test_a_late_join_is_no_missed_start(tmp_path):
         assert (desk.state("StartMissed"), post.counts()) == (None, {})
 
 
+@pytest.mark.costly
 @pytest.mark.contract("B12.8")
 @pytest.mark.parametrize(("minute", "annotation"), [(4, names.ANNOTATION_PAUSED), (8, "5spot.finos.org/reclaim")])
 async def test_a_window_that_a_person_has_taken_is_no_missed_start(tmp_path, minute, annotation):
@@ -89,6 +92,7 @@ async def test_a_window_that_a_person_has_taken_is_no_missed_start(tmp_path, min
         assert desk.state("StartMissed") is None
 
 
+@pytest.mark.costly
 @pytest.mark.contract("G12", "B12.9")
 @pytest.mark.parametrize(
     ("typo", "repair"),
@@ -111,6 +115,7 @@ async def test_a_server_that_cannot_start_is_told_after_an_hour_unless_it_is_dis
         assert post.counts() == {"chat": 2}
 
 
+@pytest.mark.costly
 @pytest.mark.contract("G12")
 async def test_a_schedule_without_a_verdict_is_told_after_an_hour_and_ends_at_its_repair(tmp_path):
     async with lab(tmp_path, failing=0, working=1) as (night, post, desk):
@@ -141,6 +146,7 @@ async def spoil(night, window, how):
     host.recover()
 
 
+@pytest.mark.costly
 @pytest.mark.contract("G11", "B12.10")
 @pytest.mark.parametrize(
     ("windows", "brief"),
@@ -161,6 +167,7 @@ async def test_windows_with_next_to_no_time_ready_are_told_once_and_end_when_it_
         assert (desk.state("StartMissed"), post.counts()) == (None, {"chat": 2})
 
 
+@pytest.mark.costly
 @pytest.mark.contract("B12.10")
 async def test_a_good_window_begins_the_count_again(tmp_path):
     async with lab(tmp_path, failing=0, working=1, joins_after=5) as (night, post, desk):
@@ -169,6 +176,7 @@ async def test_a_good_window_begins_the_count_again(tmp_path):
         assert (desk.state("StartMissed"), post.counts()) == (("True", "MissedOnce"), {})
 
 
+@pytest.mark.costly
 @pytest.mark.contract("G11.1")
 async def test_a_fault_of_a_whole_set_has_one_ending_and_hides_no_server_that_keeps_failing(tmp_path):
     async with lab(tmp_path, failing=4) as (night, post, _):
@@ -183,6 +191,7 @@ async def test_a_fault_of_a_whole_set_has_one_ending_and_hides_no_server_that_ke
         assert [f"desk-{number} " in last.body for number in range(4)] == [False, False, False, True]
 
 
+@pytest.mark.costly
 @pytest.mark.contract("G12")
 async def test_an_obstacle_ends_for_all_servers_at_its_repair_also_for_one_that_is_off(tmp_path):
     async with lab(tmp_path, failing=1, working=2, readyTimeout="1m", clusterName="batch") as (night, post, desk):
@@ -194,6 +203,7 @@ async def test_an_obstacle_ends_for_all_servers_at_its_repair_also_for_one_that_
         assert all(f"desk-{number} " in ending.body for number in range(3))
 
 
+@pytest.mark.costly
 @pytest.mark.contract("G10", "B14.13")
 async def test_a_manager_that_is_away_at_an_opening_is_told_once_to_the_operators(tmp_path):
     async with lab(tmp_path, failing=0, working=2) as (night, post, desk):
@@ -211,6 +221,7 @@ async def test_a_manager_that_is_away_at_an_opening_is_told_once_to_the_operator
         assert (totals.offered_seconds, totals.unmanaged_seconds) == pytest.approx((2 * 12 * 60, 43 * 60), abs=5)
 
 
+@pytest.mark.costly
 @pytest.mark.contract("G10", "B14.2")
 async def test_an_opening_that_is_put_off_is_not_taken_for_an_outage(tmp_path):
     async with lab(tmp_path, failing=0, working=1) as (night, post, desk):
@@ -220,6 +231,7 @@ async def test_an_opening_that_is_put_off_is_not_taken_for_an_outage(tmp_path):
         assert (totals_of(desk).unmanaged_seconds, post.counts()) == (0, {})
 
 
+@pytest.mark.costly
 @pytest.mark.contract("B14.12")
 @pytest.mark.parametrize(
     ("annotation", "minutes"), [(None, 24), ("5spot.finos.org/reclaim", 21), (names.ANNOTATION_PAUSED, 21)]

@@ -57,6 +57,7 @@ async def test_an_edited_schedule_is_shown_within_seconds_and_with_one_write(fiv
         assert len(written.sent) == 2
 
 
+@pytest.mark.costly
 @pytest.mark.contract("A3.2")
 async def test_edits_in_quick_succession_cause_a_write_every_ten_seconds(fivespot_cluster: EmbeddedCluster) -> None:
     async with scheduled(fivespot_cluster, **LATE) as (rig, written):

@@ -63,6 +63,7 @@ async def lent(cluster, **options):
         yield rig, Diary(rig)
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize(
     ("options", "drain_start"),
     [
@@ -117,6 +118,7 @@ async def test_a_distant_booking_does_not_excuse_a_late_close(fivespot_cluster):
         assert "handbackDeadline" not in rig.status
 
 
+@pytest.mark.costly
 @pytest.mark.contract("B13.4")
 async def test_no_machine_is_started_between_reclaims_that_overlap_adjoin_or_leave_too_little_time(fivespot_cluster):
     async with lent(fivespot_cluster) as (rig, diary):
@@ -138,6 +140,7 @@ async def test_a_booking_outranks_a_hold_and_its_cancellation_lends_the_server_a
         assert await diary.up(25.1, 45) == [True, True]
 
 
+@pytest.mark.costly
 async def test_a_booking_is_shown_as_the_end_of_a_hold_that_outlasts_the_close(fivespot_cluster):
     async with lent(fivespot_cluster, handback={"deadline": "15m"}) as (rig, diary):
         await diary.annotate({"cluster.x-k8s.io/paused": ""})
@@ -157,6 +160,7 @@ async def test_a_booking_that_is_deleted_with_its_object_gets_a_warning(fivespot
         assert (rig.find(), f"by cy from {rfc3339(diary.at(300))}" in warning["note"]) == (None, True)
 
 
+@pytest.mark.costly
 async def test_a_pause_that_keeps_a_booked_server_is_announced_and_counted_once(fivespot_cluster):
     async with lent(fivespot_cluster) as (rig, diary):
         rig.pause_cluster(on=True)
@@ -180,6 +184,7 @@ async def test_a_start_that_passes_while_no_manager_runs_is_one_late_hand_back(f
             assert (await diary.handbacks(), len(rig.events("HandbackOverdue"))) == ((1, 1), 1)
 
 
+@pytest.mark.costly
 async def test_a_booking_holds_under_another_name_with_that_names_drain(fivespot_cluster):
     async with lent(fivespot_cluster, hostID="sn-4") as (rig, diary):
         await add_machine(rig.system, "old", "web", kind="ManualSchedule", hostID="sn-4", enabled=False)
@@ -189,6 +194,7 @@ async def test_a_booking_holds_under_another_name_with_that_names_drain(fivespot
         assert rig.of(MACHINES, "old").find() is None
 
 
+@pytest.mark.costly
 @pytest.mark.contract("B13.4")
 async def test_a_value_that_cannot_be_read_takes_the_server_back_with_one_warning(fivespot_cluster):
     async with lent(fivespot_cluster) as (rig, diary):

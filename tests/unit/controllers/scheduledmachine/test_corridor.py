@@ -153,6 +153,7 @@ async def test_a_namespace_that_is_deleted_in_any_phase_ends_by_itself(
             assert "team" not in [obj.head.name for obj in await client.list(NAMESPACES)]
 
 
+@pytest.mark.costly
 @pytest.mark.contract("A12", "B2.3")
 async def test_a_definition_that_is_swapped_under_a_living_machine_leaves_it_and_its_end_in_order(
     fivespot_cluster: EmbeddedCluster,

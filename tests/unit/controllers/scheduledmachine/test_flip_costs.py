@@ -8,9 +8,12 @@ import subprocess
 import sys
 from pathlib import Path
 
+import pytest
+
 ROOT = Path(__file__).parents[4]
 
 
+@pytest.mark.costly
 def test_a_flip_takes_no_more_runs_and_calls_than_it_needs() -> None:
     command = [sys.executable, "-m", "benchmarks", "reconcile", "--machines=20", "--count", "--output=json"]
     environ = {**os.environ, "PYTHONPATH": str(ROOT / "tools")}

@@ -62,6 +62,7 @@ def book(night, start, end):
 # The receipt
 
 
+@pytest.mark.costly
 @pytest.mark.contract("B18.3", "B18.6", "B18.8")
 @pytest.mark.parametrize("fault", [None, "sshd down"])
 async def test_the_server_is_freed_after_the_drain_and_says_so(fault):
@@ -139,6 +140,7 @@ async def test_a_failed_join_is_in_doubt_unless_the_failure_shows_that_nothing_r
         assert ("not confirmed" in night.returns) is bool(vacated)
 
 
+@pytest.mark.costly
 @pytest.mark.contract("B18.12")
 async def test_a_join_that_broke_off_stays_in_doubt_after_another_failure_and_a_restart():
     async with lent(script=failing(NO_CONNECTION)) as night:
@@ -173,6 +175,7 @@ async def test_a_join_that_succeeds_at_the_next_attempt_is_confirmed_by_its_rece
         assert night.vacated == VACATED
 
 
+@pytest.mark.costly
 @pytest.mark.contract("B18.2", "B18.12")
 async def test_the_doubt_about_a_pools_server_names_it_and_outlasts_the_join_of_another():
     async with lent(script={"pool": "desks", "create": "Fail", "failure": exited(2)}, pool=(ADDRESS,)) as night:
@@ -191,6 +194,7 @@ async def test_a_failed_join_without_the_guard_raises_no_doubt():
         assert night.vacated is None
 
 
+@pytest.mark.costly
 @pytest.mark.contract("B18.8")
 async def test_a_stored_receipt_outranks_what_overwrites_it_and_a_slow_teardown():
     async with lent(script={"address": ADDRESS, "deleteAfterSeconds": 600, **SSH}) as night:
@@ -219,6 +223,7 @@ async def test_the_hook_stays_until_the_receipt_is_in_status():
         assert night.vacated == VACATED
 
 
+@pytest.mark.costly
 @pytest.mark.contract("B18.3", "B18.9")
 @pytest.mark.parametrize("back", [25, 35], ids=["by day", "in the next window"])
 @pytest.mark.parametrize("receipt_lags", [False, True])
@@ -253,6 +258,7 @@ async def test_a_receipt_after_the_deadline_is_late():
 # The host's time
 
 
+@pytest.mark.costly
 @pytest.mark.contract("B18.5")
 async def test_each_control_moves_or_lifts_the_hosts_time():
     async with lent() as night:
@@ -286,6 +292,7 @@ async def test_a_close_without_notice_leaves_the_shortest_grace_and_min_drain():
         assert night.host.running
 
 
+@pytest.mark.costly
 @pytest.mark.contract("B18.5")
 async def test_a_machine_that_waits_for_the_limit_on_deletions_keeps_min_drain():
     async with lent(settings={"max_deletions_per_minute": 1}) as night:
@@ -472,6 +479,7 @@ async def test_a_small_reserve_gets_a_warning():
 # A stop on the host
 
 
+@pytest.mark.costly
 @pytest.mark.contract("B18.9")
 @pytest.mark.parametrize("held", [False, True])
 async def test_a_take_back_lasts_until_the_next_window_as_foreseen(held):
@@ -517,6 +525,7 @@ async def test_under_a_switch_the_host_has_no_time_and_a_take_back_lasts_until_i
         assert night.host.running
 
 
+@pytest.mark.costly
 @pytest.mark.contract("B18.9")
 async def test_a_take_back_keeps_the_server_from_its_other_names():
     async with lent() as night:
@@ -529,6 +538,7 @@ async def test_a_take_back_keeps_the_server_from_its_other_names():
         assert night.rig.named("other").is_up
 
 
+@pytest.mark.costly
 @pytest.mark.contract("B18.9")
 async def test_a_host_refuses_the_replacement_after_a_take_back_that_nobody_heard():
     async with lent() as night:
@@ -618,6 +628,7 @@ async def test_a_join_by_a_job_is_refused_from_the_next_machine_on():
         assert night.rig.is_up
 
 
+@pytest.mark.costly
 @pytest.mark.contract("B18.4", "B19.2")
 async def test_a_machine_that_a_job_has_joined_stays_but_is_not_called_guarded(monkeypatch):
     monkeypatch.setattr("fivespot.controllers.scheduledmachine.observe.spec.guard_problem", lambda _: "")
@@ -634,6 +645,7 @@ async def test_a_machine_that_a_job_has_joined_stays_but_is_not_called_guarded(m
         assert night.vacated == NO_RECEIPT
 
 
+@pytest.mark.costly
 @pytest.mark.contract("B18.4")
 async def test_a_bootstrap_object_without_the_guard_is_not_reused_for_a_guarded_machine():
     async with lent(guard=False) as night:
@@ -660,6 +672,7 @@ async def test_a_template_sets_neither_the_label_nor_the_hook(guard):
         assert night.rig.machine()["metadata"]["labels"].get(names.LABEL_STOP_AT) != "never"
 
 
+@pytest.mark.costly
 @pytest.mark.contract("B18.9")
 @pytest.mark.parametrize("event", ["rename", "lost status", "another user of the pool"])
 async def test_a_host_that_was_taken_back_refuses_a_name_that_knows_nothing_of_it(event):
@@ -714,6 +727,7 @@ async def test_after_a_pause_past_the_hosts_time_only_a_server_without_a_receipt
         assert ("HandbackOverdue" in night.warnings) is bool(fault)
 
 
+@pytest.mark.costly
 @pytest.mark.contract("B15.3")
 @pytest.mark.parametrize(("reclaimed", "killed"), ["ab", "ba"])
 async def test_a_kill_switch_under_a_third_name_ends_the_grace_period_of_a_reclaim(reclaimed, killed):

@@ -50,6 +50,7 @@ def made(monkeypatch: pytest.MonkeyPatch) -> list[MachineInformers]:
     return found
 
 
+@pytest.mark.costly
 async def test_kinds_that_were_named_once_and_never_existed_are_forgotten(
     fivespot_cluster: EmbeddedCluster, made: list[MachineInformers]
 ) -> None:

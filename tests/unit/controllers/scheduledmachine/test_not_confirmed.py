@@ -27,6 +27,7 @@ async def test_an_ordinary_night_says_nothing_and_sends_only_the_deletion_to_the
         assert not any(b"HostVacated" in each.body or b'"host"' in each.body for each in writes.sent)
 
 
+@pytest.mark.costly
 @pytest.mark.contract("B18.1", "B18.2", "B18.3")
 @pytest.mark.parametrize("minute", [5, 15], ids=["while lent", "during the drain"])
 async def test_a_server_that_is_cut_off_is_not_confirmed_until_it_has_joined_again(minute):
@@ -97,6 +98,7 @@ async def test_the_doubt_survives_a_manager_that_misses_the_end_of_the_drain(los
         assert night.vacated == IN_DOUBT
 
 
+@pytest.mark.costly
 @pytest.mark.contract("B18.2", "B18.3")
 async def test_a_confirmation_covers_one_machine_and_leaves_the_record():
     async with lent(guard=False) as night:

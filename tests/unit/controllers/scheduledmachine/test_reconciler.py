@@ -24,7 +24,6 @@ from fivespot.testing.clusterapi.core import MACHINES
 from fivespot.testing.faults import Fail
 from simulation.fleet import add_machine, add_switch
 from support.rig import KEY, Rig, is_deleting, one_machine, uid
-from support.sweeps import first
 
 
 def instant(text: str) -> datetime:
@@ -221,6 +220,7 @@ async def test_a_machine_that_survives_the_kill_switch_is_drained_again_later(
         assert rig.status["phase"] == "Active"
 
 
+@pytest.mark.costly
 @pytest.mark.contract("B6.2")
 async def test_the_kill_switch_on_a_paused_cluster_says_what_it_waits_for(fivespot_cluster: EmbeddedCluster) -> None:
     async with one_machine(fivespot_cluster) as rig:
@@ -238,6 +238,7 @@ async def test_the_kill_switch_on_a_paused_cluster_says_what_it_waits_for(fivesp
 # Grace --------------------------------------------------------------------------------------------------------------
 
 
+@pytest.mark.costly
 @pytest.mark.contract("B1.21")
 @pytest.mark.parametrize("cause", ["killSwitch", "delete"])
 async def test_another_cause_restarts_no_grace_and_costs_no_write_for_each_try(
@@ -288,6 +289,7 @@ async def with_clock(clock: SetClock, **spec: Any) -> AsyncIterator[Rig]:
         yield rig
 
 
+@pytest.mark.costly
 @pytest.mark.contract("B1.21")
 @pytest.mark.usefixtures("fivespot_cluster")
 async def test_grace_ends_when_the_wall_clock_says_so_though_it_was_set_forward(clock: SetClock) -> None:
@@ -331,6 +333,7 @@ async def test_a_hold_ends_when_the_wall_clock_says_so_though_it_was_set_forward
         assert rig.is_up
 
 
+@pytest.mark.costly
 @pytest.mark.contract("B1.22")
 async def test_a_changed_reference_that_never_resolved_has_five_minutes_from_the_change(
     fivespot_cluster: EmbeddedCluster,
@@ -420,6 +423,7 @@ class Quota:
         return StatusError(403, "Forbidden", self.words.format(n=self.tries)).response()
 
 
+@pytest.mark.costly
 @pytest.mark.contract("B1.7")
 @pytest.mark.parametrize(
     ("words", "most"),
@@ -439,8 +443,9 @@ async def test_back_off_does_not_depend_on_the_servers_words(
         assert len(writes.sent) <= most
 
 
+@pytest.mark.costly
 @pytest.mark.contract("B2.2")
-@pytest.mark.parametrize("end", first(1, ["schedule", "disabled", "killed", "deleted"]))
+@pytest.mark.parametrize("end", ["schedule", "disabled", "killed", "deleted"])
 async def test_nothing_is_deleted_under_a_machine_whose_owner_reference_was_taken_off(
     fivespot_cluster: EmbeddedCluster, end: str
 ) -> None:
@@ -469,6 +474,7 @@ async def test_nothing_is_deleted_under_a_machine_whose_owner_reference_was_take
             assert "no longer controlled" in rig.status["message"]
 
 
+@pytest.mark.costly
 @pytest.mark.contract("B8.6")
 async def test_deletions_in_two_namespaces_take_turns_under_the_limit(fivespot_cluster: EmbeddedCluster) -> None:
     settings = {"max_deletions_per_minute": 1}

@@ -24,6 +24,7 @@ REFUSALS = first(3, [Fail(403), Fail(409), Fail(500), Fail(429), Fail(504), Fail
 IDS = ["403", "409", "500", "429", "504", "404"]
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize("fault", REFUSALS, ids=IDS)
 async def test_a_creation_that_fails_is_reported_within_a_minute_and_tried_until_it_works(
     fivespot_cluster: EmbeddedCluster, fault: Fail
@@ -42,6 +43,7 @@ async def test_a_creation_that_fails_is_reported_within_a_minute_and_tried_until
         assert rig.status["phase"] == "Active"
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize("fault", REFUSALS, ids=IDS)
 async def test_a_deletion_that_fails_is_reported_within_a_minute_and_tried_until_it_works(
     fivespot_cluster: EmbeddedCluster, fault: Fail
@@ -83,6 +85,7 @@ async def test_a_machine_that_vanished_is_not_shown_as_ready_while_nobody_can_co
             assert rig.find_machine() is not None
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize("fault", REFUSALS, ids=IDS)
 async def test_a_search_that_fails_is_reported_and_holds_up_no_forced_deletion(
     fivespot_cluster: EmbeddedCluster, fault: Fail
@@ -107,6 +110,7 @@ async def test_a_search_that_fails_is_reported_and_holds_up_no_forced_deletion(
             assert rig.find() is None
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize("fault", [Fail(403), Fail(409), Fail(422), Fail(500), Fail(404, "text")])
 async def test_a_finalizer_that_cannot_be_removed_is_reported_and_its_time_limit_too(
     fivespot_cluster: EmbeddedCluster, fault: Fail
@@ -123,6 +127,7 @@ async def test_a_finalizer_that_cannot_be_removed_is_reported_and_its_time_limit
         assert rig.find() is None
 
 
+@pytest.mark.costly
 @pytest.mark.contract("B3.3")
 @pytest.mark.parametrize("fault", REFUSALS, ids=IDS)
 async def test_the_way_out_of_a_deletion_does_not_depend_on_what_it_is_the_way_out_of(

@@ -42,6 +42,7 @@ async def test_no_machine_is_created_for_a_schedule_that_closed_while_nobody_led
             assert rig.status["phase"] == "Inactive"
 
 
+@pytest.mark.costly
 @pytest.mark.contract("B4.6")
 async def test_another_writer_that_undoes_the_status_gets_one_answer_a_second(
     fivespot_cluster: EmbeddedCluster,

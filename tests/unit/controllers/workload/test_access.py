@@ -37,6 +37,7 @@ async def remove(rig, resource, key):
     await rig.client.delete(resource, key, uid=(await rig.client.get(resource, key)).head.uid)
 
 
+@pytest.mark.costly
 @pytest.mark.contract("F1")
 async def test_only_an_object_that_needs_access_in_a_namespace_that_has_it_is_connected(rig):
     rig.named("plain").create()
@@ -133,6 +134,7 @@ async def test_a_cluster_whose_cache_has_ended_is_reported(rig):
         assert rig.state(REACHABLE) == ("False", "Unreachable")
 
 
+@pytest.mark.costly
 async def test_a_set_names_the_hosts_that_are_lent_without_protection(with_sets):
     rig = with_sets
     await edit_set(rig, "new", "a", template={"spec": {"killIfCommands": ["java"]}})
@@ -224,6 +226,7 @@ async def admit(rig, name):
     return value
 
 
+@pytest.mark.costly
 @pytest.mark.contract("F3")
 async def test_the_members_of_a_set_from_before_the_rule_are_admitted_with_the_set(with_sets):
     rig = with_sets
@@ -290,6 +293,7 @@ async def test_an_object_that_never_had_access_gets_none_by_losing_its_fields(wi
     assert (rig.state(REACHABLE), rig.probe.connected) == (None, [])
 
 
+@pytest.mark.costly
 @pytest.mark.contract("F3")
 @pytest.mark.parametrize("order", [1, -1], ids=["set first", "member first"])
 async def test_the_members_of_a_restored_set_follow_it_and_keep_their_edits(with_sets, order):
@@ -348,6 +352,7 @@ async def test_a_manager_without_its_role_says_so_and_stays_ready(rig):
         assert running.manager.health.ready().ok
 
 
+@pytest.mark.costly
 @pytest.mark.contract("F4")
 async def test_a_rotated_kubeconfig_is_followed_and_a_deleted_one_ends_the_access(rig):
     old, new = rig.probe.requests("prod"), rig.probe.requests("next")
@@ -392,6 +397,7 @@ async def test_a_cluster_that_cannot_be_read_is_reported_until_it_is_back(rig, f
         assert (rig.state(REACHABLE), rig.state("NodeTainted")) == (UP, ("True", "Applied"))
 
 
+@pytest.mark.costly
 @pytest.mark.contract("F5")
 async def test_clusters_that_refuse_or_never_answer_delay_no_other(rig):
     for number in range(10):
@@ -411,6 +417,7 @@ async def test_clusters_that_refuse_or_never_answer_delay_no_other(rig):
         assert {rig.named(f"away-{number}").state(REACHABLE) for number in range(10)} == {("False", "Unreachable")}
 
 
+@pytest.mark.costly
 @pytest.mark.contract("F5")
 async def test_a_cluster_whose_writes_hang_takes_few_workers_and_catches_up(rig):
     slow = [f"slow-{number}" for number in range(10)]

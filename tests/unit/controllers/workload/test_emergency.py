@@ -93,6 +93,7 @@ def metrics(running):
     return {name: float(value) for name, _, value in samples}
 
 
+@pytest.mark.costly
 @pytest.mark.contract("F12", "F13", "F14")
 async def test_a_process_takes_the_machine_away_until_a_person_ends_it(rig):
     rig.create(killIfCommands=["java"], **SLOW)
@@ -218,6 +219,7 @@ async def test_a_heartbeat_counts_by_its_change_whatever_the_hosts_clock_says(ri
         assert rig.state(ARMED) == ("True", "Watching")
 
 
+@pytest.mark.costly
 @pytest.mark.contract("F12.1")
 async def test_an_entry_that_cannot_match_is_reported_and_the_others_work(rig):
     rig.create(killIfCommands=["java", "/opt/Trader Workstation/tws", "Web Content"])
@@ -244,6 +246,7 @@ async def test_lost_access_raises_both_alarms_and_only_one_once_the_host_is_back
         assert alarms(running) == ['fivespot_machines_without_access{namespace="default",reason="SecretNotFound"} 1.0']
 
 
+@pytest.mark.costly
 @pytest.mark.contract("F14")
 @pytest.mark.parametrize("missed", [True, False], ids=["it opened before the request", "it opens after the request"])
 async def test_after_an_outage_only_a_close_that_this_manager_has_seen_counts(rig, missed):
@@ -287,6 +290,7 @@ async def test_a_list_that_cannot_be_taken_back_is_reported_until_it_is(rig):
         assert (settings_of(rig, node_name(rig)), rig.state(ARMED)) == (None, None)
 
 
+@pytest.mark.costly
 @pytest.mark.contract("F12")
 async def test_a_deleted_node_is_not_armed_until_it_has_registered_again(rig):
     rig.create(killIfCommands=["java"])
@@ -376,6 +380,7 @@ async def test_the_kill_switch_outranks_it_and_does_not_end_it(rig):
         assert await state(rig, 60) == ("Inactive", None)
 
 
+@pytest.mark.costly
 @pytest.mark.contract("F14")
 async def test_the_next_opening_ends_it_if_the_spec_says_so_and_loops_are_reported(rig):
     rig.create(killIfCommands=["java"], emergencyReclaim={"until": "NextOpening"}, **SLOW)
@@ -438,6 +443,7 @@ async def test_it_survives_a_crash_after_every_write(rig, fivespot_cluster, writ
     assert (rig.of(NODES, node).find(), settings_of(rig, node)) == (None, None)
 
 
+@pytest.mark.costly
 @pytest.mark.contract("F15")
 async def test_a_request_stays_until_it_is_recorded_and_is_gone_before_it_can_be_ended(rig, fivespot_cluster):
     rig.create(killIfCommands=["java"], **SLOW)
@@ -518,6 +524,7 @@ def unprotected(running):
     return [line.partition("{")[2] for line in alarms(running) if "unprotected" in line]
 
 
+@pytest.mark.costly
 @pytest.mark.contract("F12.2")
 @pytest.mark.parametrize(("namespaces", "reason"), [((), "UnsupportedFields"), (("default",), "NoAccess")])
 async def test_a_host_without_access_raises_the_alarm_while_it_is_lent(fivespot_cluster, namespaces, reason):

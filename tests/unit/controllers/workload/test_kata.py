@@ -75,6 +75,7 @@ async def test_a_new_manager_keeps_the_hash_of_the_copy_until_it_has_read_the_se
         assert rig.status["kataHash"] == copied
 
 
+@pytest.mark.costly
 async def test_a_changed_source_waits_for_the_next_machine_and_is_shown_nowhere(rig, capsys):
     put_source(rig, "s3cret-one")
     rig.create(kata=KATA)
@@ -101,6 +102,7 @@ async def test_a_changed_source_waits_for_the_next_machine_and_is_shown_nowhere(
         assert copy(rig) is None
 
 
+@pytest.mark.costly
 async def test_the_first_machine_waits_for_its_source_and_later_ones_get_the_last_copy(rig):
     rig.create(kata=KATA)
     async with rig.manager():

@@ -55,6 +55,7 @@ def record(rig):
     return counts, [each.late_handback for each in history.past()], history.current is not None
 
 
+@pytest.mark.costly
 async def test_a_node_that_is_back_is_late_and_counts_once(rig):
     async with rig.manager() as running:
         name = await lend_once(rig)
@@ -84,6 +85,7 @@ async def test_a_node_that_is_back_is_late_and_counts_once(rig):
         assert record(rig) == ((2, 2, 1), [True, False], False)
 
 
+@pytest.mark.costly
 async def test_a_node_that_lingers_is_not_back_and_one_that_came_unseen_is(rig):
     async with rig.manager():
         name = await lend_once(rig)
@@ -130,6 +132,7 @@ async def test_it_stands_while_the_cluster_cannot_be_read_and_ends_with_the_acce
         assert {"lastNode", "kubeconfig"}.isdisjoint(rig.status)
 
 
+@pytest.mark.costly
 async def test_a_flip_costs_no_more_writes_than_without_access(rig):
     rig.named("bare").create(gracefulShutdownTimeout="1s")
     async with rig.manager():

@@ -24,6 +24,7 @@ from fivespot.operator import (
     merge_patch,
 )
 from support.notes import NOTES, A, Note, NoteStatus, delay_writes, event_notes, with_note
+from support.sweeps import first
 
 CHILDREN = ("red", "green", "blue")
 ACTIONS = {"get": 4, "list": 2, "apply": 6, "create": 2, "return": 2, "wait": 1, "fail": 1, "give up": 1}
@@ -122,7 +123,7 @@ def record_deletions(cluster, reconciler) -> list[tuple[str, bool]]:
     return deletions
 
 
-@pytest.mark.parametrize("seed", range(int(os.environ.get("FIVESPOT_RECONCILERS", "40"))))
+@pytest.mark.parametrize("seed", first(5, range(int(os.environ.get("FIVESPOT_RECONCILERS", "40")))))
 async def test_it_rests_or_is_named_and_prunes_nothing_silently(fivespot_cluster, seed) -> None:
     rng = random.Random(seed)
     reconciler = Reconciler(rng)

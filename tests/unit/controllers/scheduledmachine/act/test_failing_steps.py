@@ -139,6 +139,7 @@ async def test_a_refused_preparation_does_not_reset_the_back_off_of_a_refused_de
         assert tries.count <= 6
 
 
+@pytest.mark.costly
 @pytest.mark.contract("B1.16")
 @pytest.mark.parametrize("cause", ["killed", "disabled", "deleted"])
 async def test_a_schedule_that_does_not_decide_causes_no_tries_by_flapping(

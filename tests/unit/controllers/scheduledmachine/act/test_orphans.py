@@ -78,8 +78,9 @@ async def test_an_orphan_that_its_provider_keeps_is_released(fivespot_cluster, n
             assert not any(rig.of(kind, "late").find() for kind in (infrastructure, MACHINES))
 
 
+@pytest.mark.costly
 @pytest.mark.contract("B9.6", "B15.2")
-@pytest.mark.parametrize(("hours_in_use", "released"), [(1, True), pytest.param(25, False, marks=pytest.mark.costly)])
+@pytest.mark.parametrize(("hours_in_use", "released"), [(1, True), (25, False)])
 async def test_a_release_waits_up_to_a_day_for_the_server_to_be_free(fivespot_cluster, hours_in_use, released) -> None:
     async with one_machine(fivespot_cluster) as rig:
         _, infrastructure = children(rig)

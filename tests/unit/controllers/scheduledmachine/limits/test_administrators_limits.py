@@ -46,6 +46,7 @@ async def flap(rig: Rig, times: int) -> int:
     return len(seen)
 
 
+@pytest.mark.costly
 async def test_flapping_makes_no_more_machines_than_allowed_in_an_hour(fivespot_cluster: EmbeddedCluster) -> None:
     limits = {"activations": ActivationLimits(per_machine=3)}
     async with one_machine(fivespot_cluster, on=False, settings=limits, gracefulShutdownTimeout="0s") as rig:
@@ -104,6 +105,7 @@ async def test_grace_is_at_least_the_administrators(fivespot_cluster: EmbeddedCl
         assert rig.find_machine() is None
 
 
+@pytest.mark.costly
 async def test_a_stop_holds_everything_but_the_kill_switch_and_ends(fivespot_cluster: EmbeddedCluster) -> None:
     holds = Restrictions()
     async with EmbeddedSystem(fivespot_cluster) as system:

@@ -81,6 +81,7 @@ def test_what_is_read_at_every_change_leaves_embedded_specs_alone(read: Callable
     assert peak_of(obj.decode) > len(obj.raw), "the whole costs more than its bytes"
 
 
+@pytest.mark.costly
 def test_sixty_of_them_cost_their_bytes_and_give_them_back() -> None:
     store = Store(lambda what, error, key: None)
     for name, index in (

@@ -62,6 +62,7 @@ async def replace_history(rig, history) -> None:
     await rig.client.patch_status(SCHEDULED_MACHINES, head, {"history": history})
 
 
+@pytest.mark.costly
 @pytest.mark.contract("B14.3", "B14.4")
 @pytest.mark.parametrize("fault", [None, Fail(409), Fail(500), Reset(after=True)], ids=str)
 async def test_status_and_counters_count_each_period_once(fivespot_cluster, fault) -> None:
@@ -91,6 +92,7 @@ async def test_the_next_manager_carries_on_with_a_period(fivespot_cluster) -> No
             assert counted(second) == Totals(totals.ready_seconds, handbacks=1)
 
 
+@pytest.mark.costly
 @pytest.mark.contract("B14.2", "B14.3")
 @pytest.mark.parametrize("history", [None, {"months": "foreign"}])
 async def test_a_lost_history_causes_no_write_and_begins_with_the_next_change(fivespot_cluster, history) -> None:
@@ -118,6 +120,7 @@ async def test_a_slow_provider_makes_a_late_start_and_a_late_hand_back(fivespot_
         assert totals.late_seconds == pytest.approx(400 - 240, abs=45)
 
 
+@pytest.mark.costly
 @pytest.mark.contract("B14.4")
 async def test_the_last_hours_of_a_deleted_machine_are_counted(fivespot_cluster) -> None:
     async with one_machine(fivespot_cluster) as rig:
