@@ -14,18 +14,22 @@ concurrency:
 
 jobs:
   all:
-    name: Lint and all tests
+    name: Stage ${{ matrix.stage }}
     runs-on: ubuntu-24.04
     timeout-minutes: 90
+    strategy:
+      fail-fast: false
+      matrix:
+        include:
+          - {stage: fast, programs: false}
+          - {stage: lowest, programs: false}
+          - {stage: server, programs: true}
+          - {stage: e2e, programs: true}
+          - {stage: costly, programs: true}
     steps:
       - uses: actions/checkout@v5
         with:
           persist-credentials: false
-      - uses: actions/setup-python@v6
-        with:
-          python-version: |
-            3.13
-            3.11
       - uses: actions/setup-node@v5
         with:
           node-version: 24
@@ -33,31 +37,50 @@ jobs:
         with:
           micromamba-binary-path: ${{ runner.temp }}/micromamba/micromamba
           init-shell: none
-      - name: Cache the built programs
-        uses: actions/cache@v4
+      - name: Prepare the runner for the test hosts, which need root and whose flanneld needs br_netfilter
+        run: |
+          sudo modprobe br_netfilter
+          sudo --set-home git config --global --add safe.directory "$PWD"
+          echo "$RUNNER_TEMP/micromamba" >>"$GITHUB_PATH"
+      - name: Restore the built programs
+        id: programs
+        if: matrix.programs
+        uses: actions/cache/restore@v4
         with:
           path: ~/.cache/fivespot
-          key: programs-${{ runner.arch }}-${{ hashFiles('tools/controlplane/**', 'tools/testhosts/programs.py', 'tools/release/programs.py') }}
-      - name: Run the checks as root, which the real node needs
+          key: programs-${{ runner.arch }}-${{ hashFiles('tools/controlplane/**', 'tools/testhosts/*.py', 'tools/release/programs.py') }}
+      - name: Build the programs
+        if: matrix.programs && steps.programs.outputs.cache-hit != 'true'
         run: |
-          sudo --set-home git config --global --add safe.directory "$PWD"
-          sudo --set-home env CI=true "PATH=$RUNNER_TEMP/micromamba:$PATH" "XDG_CACHE_HOME=$HOME/.cache" .ci/run
-      - name: Let the runner read the cache and the logs
+          sudo --set-home env "PATH=$PATH" "XDG_CACHE_HOME=$HOME/.cache" .ci/run build
+          sudo chown -R "$USER" "$HOME/.cache"
+      # Before the tests, so that a failing test does not cost the next run another build.
+      - name: Save the built programs
+        if: matrix.programs && steps.programs.outputs.cache-hit != 'true'
+        uses: actions/cache/save@v4
+        with:
+          path: ~/.cache/fivespot
+          key: ${{ steps.programs.outputs.cache-primary-key }}
+      - name: Run the stage
+        run: sudo --set-home env CI=true "PATH=$PATH" "XDG_CACHE_HOME=$HOME/.cache" .ci/run ${{ matrix.stage }}
+      - name: Let the runner read the results
         if: always()
-        run: sudo chown -R "$USER" . "$HOME/.cache"
-      - name: Keep the servers' logs
-        if: failure()
+        run: sudo chown -R "$USER" .
+      - name: Keep the tests' times and the servers' logs
+        if: always()
         uses: actions/upload-artifact@v4
         with:
-          name: control-plane-logs
-          path: .cache/control-plane-logs
+          name: results-${{ matrix.stage }}
+          path: |
+            .cache/junit
+            .cache/control-plane-logs
           include-hidden-files: true
           if-no-files-found: ignore
 
   fast:
     name: Fast tests without root on Python ${{ matrix.python }}
     runs-on: ubuntu-24.04
-    timeout-minutes: 20
+    timeout-minutes: 40
     strategy:
       fail-fast: false
       matrix:

@@ -34,7 +34,7 @@ jobs:
   prove:
     name: The tests that CI leaves to ./dev prove ${{ matrix.proof }}
     runs-on: ubuntu-24.04
-    timeout-minutes: 120
+    timeout-minutes: 180
     strategy:
       fail-fast: false
       matrix:
@@ -57,9 +57,10 @@ jobs:
         uses: actions/cache/restore@v4
         with:
           path: ~/.cache/fivespot
-          key: programs-${{ runner.arch }}-${{ hashFiles('tools/controlplane/**', 'tools/testhosts/programs.py', 'tools/release/programs.py') }}
-      - name: Run the proof as root, which the real node needs
+          key: programs-${{ runner.arch }}-${{ hashFiles('tools/controlplane/**', 'tools/testhosts/*.py', 'tools/release/programs.py') }}
+      - name: Run the proof as root, which the test hosts need; their flanneld needs br_netfilter
         run: |
+          sudo modprobe br_netfilter
           sudo --set-home git config --global --add safe.directory "$PWD"
           sudo --set-home env "PATH=$RUNNER_TEMP/micromamba:$PATH" "XDG_CACHE_HOME=$HOME/.cache" \
             ./dev build-controlplane prove ${{ matrix.proof }} --jobs 2
