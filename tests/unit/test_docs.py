@@ -155,7 +155,8 @@ def test_no_job_of_the_manual_spends_a_retry_on_a_drain() -> None:
     assert jobs
     for block, job in jobs:
         rules = job["spec"].get("podFailurePolicy", {}).get("rules", [])
-        assert {"action": "Ignore", "onPodConditions": [{"type": "DisruptionTarget"}]} in rules, block
+        evicted = {"type": "DisruptionTarget", "status": "True"}
+        assert {"action": "Ignore", "onPodConditions": [evicted]} in rules, block
 
 
 def test_the_pages_hold_machines_and_schedules() -> None:
