@@ -43,7 +43,9 @@ class Pool(Model):
     template: Embedded[V1PodTemplateSpec]
 
 
+@pytest.mark.newest
 async def test_an_embedded_template_has_the_types_that_the_server_gives_its_own(client) -> None:
+    """The models of kubernetes-asyncio have fields that older servers lack."""
     schemas = json.loads(await client.raw("GET", "/openapi/v3/apis/apps/v1"))["components"]["schemas"]
     [deployment] = (schema for name, schema in schemas.items() if name.endswith(".Deployment"))
     compared = []
