@@ -46,7 +46,7 @@ class Component:
     """The duration of its first build, in words."""
 
 
-CORE = Component("cluster-api-core", "the core manager", "core", "manifests.json", "two minutes")
+CORE = Component("cluster-api-core", "the core manager", "core", "manifests.json", "four minutes")
 KUBEADM = Component(
     "cluster-api-kubeadm", "the kubeadm bootstrap provider", "bootstrap/kubeadm", "kubeadm.json", "half a minute"
 )

@@ -24,7 +24,8 @@ def build_flanneld(say: Say = say_to_stderr) -> Path:
         BuildFailed: a download or compiler error.
     """
     binary = cache_root() / f"flannel-{FLANNEL}" / "flanneld"
-    return build_once(binary, f"flanneld {FLANNEL}", "a minute", partial(_build, binary, say), lock="flannel", say=say)
+    make = partial(_build, binary, say)
+    return build_once(binary, f"flanneld {FLANNEL}", "two minutes", make, lock="flannel", say=say)
 
 
 def _build(binary: Path, say: Say) -> None:
