@@ -25,7 +25,7 @@ from pathlib import Path
 from typing import Any
 
 from .gotool import find_go, go_environment
-from .versions import ETCD, cache_root, envtest_assets, kubernetes_version, release_dir
+from .versions import ETCD, NEWEST_KUBERNETES, cache_root, envtest_assets, kubernetes_version, release_dir
 
 # Required by Kubernetes 1.37, and sufficient for older releases.
 MINIMUM_GO = (1, 26)
@@ -105,7 +105,7 @@ def _provide(version: str, names: Sequence[str], say: Say) -> None:
     if complete():
         return
     with locked(cache_root() / f"build-{version}.lock", say):
-        if complete() or _install_from_conda_forge(version, say):
+        if complete() or (version != NEWEST_KUBERNETES and _install_from_conda_forge(version, say)):
             return
         for name in names:
             binary = _program(version, name)

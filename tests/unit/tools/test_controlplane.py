@@ -117,7 +117,7 @@ def test_only_etcd_is_compiled_for_a_release_that_conda_forge_has(compiled: list
 
 def test_another_release_is_compiled_with_the_reason_and_shares_etcd(compiled: list[str]) -> None:
     said: list[str] = []
-    assert build("1.34.3").etcd == build("1.37.2", said.append).etcd
+    assert build("1.34.3").etcd == build("1.35.1", said.append).etcd
     assert compiled == ["etcd", "kube-apiserver", "kube-controller-manager", "kubectl"]
     assert any("nothing provides it" in line for line in said)
 
