@@ -22,6 +22,8 @@ def trusting(*, file: str | None = None, pem: str | None = None) -> ssl.SSLConte
     context.verify_flags &= ~ssl.VERIFY_X509_STRICT
     # Before 3.13, Python wants the root even if an intermediate CA is the one that is trusted.
     context.verify_flags |= ssl.VERIFY_X509_PARTIAL_CHAIN
+    # Early releases of Python 3.11, such as Debian 12's, would take a connection that was cut for an orderly end.
+    context.options &= ~getattr(ssl, "OP_IGNORE_UNEXPECTED_EOF", 0)
     return context
 
 

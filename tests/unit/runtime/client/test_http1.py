@@ -17,6 +17,7 @@ import pytest
 import trustme
 
 from fivespot.runtime.client import Limits, Request
+from fivespot.runtime.client.tls import trusting
 from fivespot.runtime.client.tls_layers import TlsLayers
 from fivespot.runtime.errors import BrokenStreamError, ConnectError, DeadlineError, ProtocolError, TransportError
 from harness.wait import eventually_async
@@ -259,9 +260,7 @@ class Authority:
         return context
 
     def client(self) -> ssl.SSLContext:
-        context = ssl.create_default_context()
-        self.ca.configure_trust(context)
-        return context
+        return trusting(pem=self.ca.cert_pem.bytes().decode())
 
 
 @pytest.mark.parametrize("limit", [ssl.TLSVersion.TLSv1_2, ssl.TLSVersion.TLSv1_3])
