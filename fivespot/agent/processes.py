@@ -23,9 +23,10 @@ _COMM_ROUND: Final = 3
 _GONE: Final = (FileNotFoundError, ProcessLookupError, PermissionError)
 _TITLE: Final = re.compile(rb" /| --")
 """Where the arguments begin, if a program has joined its command line into one."""
+# The group is atomic and not possessive, because Python before 3.11.5 matches a possessive group wrongly.
 _SCRIPT: Final = re.compile(
     rb"(?:[^\0]*/)?(?:(?:python|pypy|node|nodejs|ruby|perl|php|bash|dash|zsh|ksh|sh)[0-9.]*\0"
-    rb"(?:-(?![A-Za-z]*[cer]\0|-eval\0)[^\0]*\0)*+|java\0(?:-[^\0]*\0)*?-jar\0)(?P<path>[^-\0][^\0]*)"
+    rb"(?>(?:-(?![A-Za-z]*[cer]\0|-eval\0)[^\0]*\0)*)|java\0(?:-[^\0]*\0)*?-jar\0)(?P<path>[^-\0][^\0]*)"
 )
 """An interpreter, its options and the file that it runs. After -c, -e or -r comes code or a library instead."""
 _POD: Final = re.compile(rb"pod[0-9a-f]{8}(?:[-_]?[0-9a-f]{4}){3}[-_]?[0-9a-f]{12}")
