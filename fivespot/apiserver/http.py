@@ -6,6 +6,7 @@ import asyncio
 import re
 import ssl
 from collections.abc import Awaitable, Sequence
+from contextlib import suppress
 from email.utils import format_datetime
 from types import TracebackType
 from typing import Final, Self
@@ -95,7 +96,9 @@ class HttpListener:
         await self._runner.cleanup()
         # The close of a TLS connection waits for the peer's answer, and the loop may end before that comes.
         for transport in transports:
-            transport.abort()
+            # Early releases of Python 3.11, such as Debian 12's, raise this if the transport was closed twice.
+            with suppress(AttributeError):
+                transport.abort()
         await asyncio.sleep(0)
 
     def set_speed(self, speed: float) -> None:
