@@ -11,6 +11,8 @@ from fivespot.runtime import ConfigError
 
 _TOOL_INSTALLERS: Final = {"pipx_metadata.json": "pipx install --force", "uv-receipt.toml": "uv tool install --force"}
 """The file that an installer of tools leaves in an environment, and its command to install the tool again."""
+_DEMO_ONLY: Final = ".fivespot-demo-only"
+"""The file that ``./dev demo`` leaves in an environment that has only the demo's packages."""
 _MODULE_OF_EXTRA: Final = {
     "demo": "cel_expr_python",
     "messages": "apprise",
@@ -49,6 +51,8 @@ def _install_command(extra: str) -> str:
 
     It names the checkout, because the package is not published and an index could answer with somebody else's.
     """
+    if Path(sys.prefix, _DEMO_ONLY).is_file():
+        return "./dev setup"
     for marker, command in _TOOL_INSTALLERS.items():
         if Path(sys.prefix, marker).is_file():
             # A new installation replaces the environment, so it has to name the present extras too.
