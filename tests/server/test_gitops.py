@@ -95,15 +95,29 @@ BY_GRADE = {
 }
 
 
+def graded_objects(resource: Resource) -> tuple[list[Json], list[Grade]]:
+    """Return objects with random statuses, and the grade that fivespot's own views give each."""
+    rng, head = random.Random(1), {"apiVersion": resource.api_version, "kind": resource.kind}
+    statuses = [random_status(rng, LENDABLE[resource], generation=2) for _ in range(600)]
+    objects = [{**head, "metadata": {"name": "it", "generation": 2}, "status": status} for status in statuses]
+    return objects, [health_of(Status(status), 2).grade for status in statuses]
+
+
+@pytest.mark.contract("B4.9")
+@pytest.mark.programs
+@pytest.mark.parametrize("resource", LENDABLE, ids=lambda resource: resource.kind)
+def test_the_check_of_argo_cd_gives_the_verdict_of_every_other_view(checks: HealthChecks, resource: Resource) -> None:
+    """Unlike the tests with Flux's libraries, this one runs on any release of Kubernetes."""
+    for obj, grade in zip(*graded_objects(resource), strict=True):
+        assert checks.argo(obj) == BY_GRADE[grade][0], obj
+
+
 @pytest.mark.contract("B4.9")
 @pytest.mark.programs
 @pytest.mark.parametrize("resource", LENDABLE, ids=lambda resource: resource.kind)
 @pytest.mark.newest
 def test_both_checks_give_the_verdict_of_every_other_view(checks: HealthChecks, resource: Resource) -> None:
-    rng, head = random.Random(1), {"apiVersion": resource.api_version, "kind": resource.kind}
-    statuses = [random_status(rng, LENDABLE[resource], generation=2) for _ in range(600)]
-    objects = [{**head, "metadata": {"name": "it", "generation": 2}, "status": status} for status in statuses]
-    grades = [health_of(Status(status), 2).grade for status in statuses]
+    objects, grades = graded_objects(resource)
     for obj, grade, by_flux in zip(objects, grades, flux.healths(objects, checks.kustomization), strict=True):
         assert (checks.argo(obj), by_flux) == BY_GRADE[grade], obj
     assert {BY_GRADE[grade] for grade in grades} == set(BY_GRADE.values())
