@@ -38,7 +38,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        proof: [long, embedded]
+        proof: [long, embedded, newest]
     steps:
       - uses: actions/checkout@v5
         with:

@@ -11,8 +11,7 @@ from .pytest_run import run_pytest
 
 __all__ = ["NEWEST"]
 
-_SERVER_TESTS = ("tests/apiserver", "tests/server", "tests/e2e/test_flux.py")
-"""All tests that are marked ``newest`` are among these."""
+_SERVER_TESTS = ("tests/apiserver", "tests/server")
 _HOST_TESTS = ("tests/e2e/test_real_guide.py", "tests/e2e/test_real_node.py")
 
 
@@ -22,9 +21,11 @@ def newest(budget: Budget) -> Result:
     build_go_program()
     build_go_program(FLUX_SYNC)
     common = ["-q", "--server=real", "--no-skips", "--dist=loadfile"]
-    # The proof "long" has the long tests of these folders.
+    # The proof "long" has the long tests.
+    side_by_side = [*common, "-n", str(2 * budget.jobs)]
+    marked = run_pytest([*side_by_side, "-m", "newest"], FIVESPOT_KUBERNETES_VERSION=NEWEST_KUBERNETES)
     server = run_pytest(
-        [*_SERVER_TESTS, *common, "-m", "(server or newest) and not alone", "-n", str(2 * budget.jobs)],
+        [*_SERVER_TESTS, *side_by_side, "-m", "server and not newest and not alone"],
         FIVESPOT_KUBERNETES_VERSION=NEWEST_KUBERNETES,
     )
     hosts = run_pytest(
@@ -35,14 +36,15 @@ def newest(budget: Budget) -> Result:
     facts = [
         ("Kubernetes", NEWEST_KUBERNETES),
         ("containerd", NEWEST_CONTAINERD),
-        *((f"{name} on the API server", value) for name, value in server.facts),
+        *((f"{name} that need this release", value) for name, value in marked.facts),
+        *((f"{name} that CI runs on an older one", value) for name, value in server.facts),
         *((f"{name} on test hosts", value) for name, value in hosts.facts),
     ]
     summary = (
-        f"On Kubernetes {NEWEST_KUBERNETES}, {server.summary.removesuffix('.')}; "
-        f"on hosts with containerd {NEWEST_CONTAINERD}, another {hosts.summary}"
+        f"On Kubernetes {NEWEST_KUBERNETES}, {marked.summary.removesuffix('.')} that need it. "
+        f"Of the other server tests, {server.summary} On hosts with containerd {NEWEST_CONTAINERD}, {hosts.summary}"
     )
-    return Result(facts, [*server.failures, *hosts.failures], summary=summary)
+    return Result(facts, [*marked.failures, *server.failures, *hosts.failures], summary=summary)
 
 
 NEWEST = Proof(

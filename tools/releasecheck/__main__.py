@@ -20,8 +20,8 @@ from .runner import Runner, State
 from .tables import with_tables
 
 _CHECK_RELEASE = """\
-Run every proof, and the benchmarks that have a bound. The check has two halves of about two hours on two idle cores.
-Each half builds what it needs, so they may run on different machines.
+Run every proof, and the benchmarks that have a bound. The check has two halves of two to three hours on two idle
+cores. Each half builds what it needs, so they may run on different machines.
 
   ./dev check-release first         run the steps of this half that have not passed; also after an interruption
   ./dev check-release second

@@ -100,7 +100,7 @@ _LONG_TESTS: Final[Stage] = (
     (_proof("long", "proofs/suites.py", selects=r"mark\.(long|alone)|one_then_long|ends_then_long"),),
 )
 # This keeps both cores busy too.
-_NEWEST: Final[Stage] = ((_proof("newest", "proofs/newest.py", "apiserver/", "server/"),),)
+_NEWEST: Final[Stage] = ((_proof("newest", "proofs/newest.py", "apiserver/", "server/", selects=r"mark\.newest"),),)
 # Emulation takes a whole core for each guest.
 _ON_LENT_HOSTS: Final[Stage] = (
     (_proof("deployed", "proofs/install/deployed.py"), _proof("docker", "proofs/guest/docker.py")),
