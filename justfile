@@ -29,7 +29,7 @@ default:
 setup:
     @./dev setup
 
-# Run a demo of the whole system in one process (--scenario lab --headless --for 90s for scripts)
+# Run a demo of the whole system in one process (--scenario lab --headless --for 2m for scripts)
 demo *ARGS:
     @exec fivespot demo "$@"
 
@@ -155,7 +155,7 @@ exchanges *ARGS:
     @uv pip sync --quiet --require-hashes --python .cache/exchanges requirements/runtime.txt requirements/exchanges.txt
     @.cache/exchanges/bin/python -m exchanges "$@"
 
-# Run the proofs that a release has to pass, in two halves of about two hours (--help for options)
+# Run the proofs that a release has to pass, in two halves of two to three hours (--help for options)
 [no-exit-message]
 check-release *ARGS:
     @PYTHONPATH="$PYTHONPATH:tests" exec python -m releasecheck check-release "$@"
