@@ -8,13 +8,27 @@
   gather_facts: false
   vars:
     here: "{{ lookup('env', 'PWD') }}"
-    saved: "{{ lookup('file', here ~ '/preparation.yaml', errors='ignore') | default('', true) | from_yaml }}"
-    settings: "{{ saved | default({}, true) }}"
-    documents: "{{ lookup('file', [here, settings.hosts_from | default('lab.yaml')] | path_join) | from_yaml_all }}"
-    sets: "{{ documents | select | selectattr('kind', '==', 'ScheduledMachineSet') | list }}"
+    settings_file: "{{ here }}/preparation.yaml"
+    hosts_file: "{{ [here, settings.hosts_from | default('lab.yaml')] | path_join }}"
     step: "{{ command | default('check' if ansible_check_mode else 'apply') }}"
     known: [hosts_from, networks, pod_range, tunnel_port, kubernetes, repository, keep_suspend]
   tasks:
+    - name: Read both files
+      block:
+        - name: Read the settings
+          ansible.builtin.set_fact:
+            settings: "{{ (lookup('file', settings_file) if settings_file is exists else '') | from_yaml | default({}, true) }}"
+
+        - name: Read the sets
+          ansible.builtin.set_fact:
+            sets: "{{ lookup('file', hosts_file) | from_yaml_all | select | selectattr('kind', '==', 'ScheduledMachineSet') | list }}"
+      rescue:
+        - name: Stop if a file cannot be read
+          ansible.builtin.fail:
+            msg: >-
+              Cannot read {{ hosts_file if settings is defined else settings_file }}.
+              Check that it exists, is saved as UTF-8, and is valid YAML. The error above has the details.
+
     - name: Stop if a setting is unknown
       ansible.builtin.fail:
         msg: >-

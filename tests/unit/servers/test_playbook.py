@@ -193,3 +193,15 @@ def test_a_misspelt_name_stops_everything(checkout, setting, options, naming):
     checkout.add_setting(setting)
     code, _, output = checkout.play(options)
     assert (code, naming in output, server.state()) == (2, True, before), output
+
+
+@pytest.mark.parametrize("name", ["lab.yaml", "preparation.yaml"])
+@pytest.mark.parametrize(("addition", "encoding"), [("\tkind: [", "utf-8"), ("", "utf-16")])
+def test_a_file_that_cannot_be_read_is_named_and_stops_everything(checkout, name, addition, encoding):
+    server = checkout.list_host()
+    before = server.state()
+    file = checkout.home / name
+    file.write_text(file.read_text() + addition, encoding)
+    code, _, output = checkout.play()
+    *_, last_failure = re.findall(r"^fatal: .*", output, re.MULTILINE)
+    assert (code, name in last_failure, server.state()) == (2, True, before), output
