@@ -141,7 +141,7 @@ class _ProviderController(Controller):
                 self._has_poller.set()
             if provider.reads or poller is not None:
                 self._dependencies = Dependencies(
-                    context.cache, provider.reads, self.enqueue, poller, context.settings.namespaces
+                    context.cache, provider.reads, self.enqueue, self._polling, context.settings.namespaces
                 )
             self._provider_reconciler = ProviderReconciler(
                 provider, self._cached, self._states, context, self._dependencies, self._long_slot.take, self.enqueue

@@ -5,11 +5,11 @@ from __future__ import annotations
 import asyncio
 from collections.abc import Callable
 from dataclasses import replace
-from typing import Final
+from typing import Any, Final
 
 import structlog
 
-from fivespot.runtime import Clock, Random
+from fivespot.runtime import Clock, Key, Random
 from fivespot.runtime._redaction import SecretsRead, redact, secrets_read
 from fivespot.runtime.backoff import Backoff
 from fivespot.runtime.telemetry.logs import traceback_text
@@ -53,16 +53,23 @@ class Polling:
         self._secrets = SecretsRead()
         self._failure: DecisionFailure | None = None
 
+    def latest(self, key: Key, request: Any, /) -> Any:
+        """Pass a decision's request on to the poller, and return its latest answer."""
+        self._note_secrets_of_decision()
+        return self._poller.latest(key, request)
+
+    def forget(self, key: Key, /) -> None:
+        """Stop polling for an object."""
+        self._poller.forget(key)
+
     def after_decision(self, found: Verdict | DecisionFailure) -> Verdict | DecisionFailure:
         """Return the decision's result, or the poller's failure: a verdict may then rest on an answer from long ago."""
-        # The decision may have passed a token to the poller.
-        if (read := secrets_read.get()) is not None:
-            self._secrets.add(read)
+        self._note_secrets_of_decision()
         result = self._failure or found
         if isinstance(result, Verdict):
             return result
         # The decision may also have been handed an error of a poll.
-        if read is not None:
+        if (read := secrets_read.get()) is not None:
             read.add(self._secrets)
         return replace(result, message=redact(result.message))
 
@@ -112,6 +119,11 @@ class Polling:
             self._log_failure(error)
             return error
         return None
+
+    def _note_secrets_of_decision(self) -> None:
+        """Hide them in the poller's errors too, because the decision may pass a token to the poller."""
+        if (read := secrets_read.get()) is not None:
+            self._secrets.add(read)
 
     def _log_failure(self, error: BaseException) -> None:
         _log.error("the poller failed", controller=self._name, exception=traceback_text(error))

@@ -332,3 +332,37 @@ async def test_a_machine_is_back_by_its_deadline_and_operators_get_one_message(m
                     assert [message.recipient for message in messages] == [OPERATORS]
                 finally:
                     await hang.release()
+
+
+@pytest.mark.contract("C23")
+async def test_a_token_is_hidden_if_the_poller_fails_before_the_decision_that_passed_it_ends(fivespot_cluster):
+    cluster = fivespot_cluster
+    data = {"token": base64.b64encode(TOKEN.encode()).decode()}
+    await cluster.client.apply(SECRETS, Key("default", "token"), {"data": data})
+
+    class Poller:
+        def __init__(self, manager, changed):
+            self.requests = asyncio.Queue()
+
+        async def run(self):
+            await self.requests.get()
+            await key_error()
+
+        def latest(self, key, request):
+            self.requests.put_nowait(request)
+
+        def forget(self, key):
+            pass
+
+    async def decide(spec, at, context):
+        context.latest(context.get(SECRETS, "token"))
+        await asyncio.sleep(0.5)
+        return Verdict(True)
+
+    provider = Provider("Room", spec=Empty, decide=decide, poller=Poller, reads=(Selection(SECRETS, name="token"),))
+    await cluster.install(provider.definition())
+    in_memory(cluster).of(provider.resource, "lab").add({})
+    with capture_logs() as logs:
+        async with cluster.manager(partial(build_controller, provider)):
+            await asyncio.sleep(5)
+    assert ("KeyError" in str(logs), TOKEN in str(logs)) == (True, False)
