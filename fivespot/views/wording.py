@@ -15,6 +15,8 @@ from fivespot.lending.owners import Owners
 from fivespot.lending.servers import Server, read_server
 from fivespot.runtime.objects import Head, rfc3339
 
+SIBLING: Final = "another ScheduledMachine"
+"""The name of the control by which another ScheduledMachine for the same server has taken it back."""
 _FROZEN: Final = "frozen"
 _NO_FREEZE: Final = "no freeze"
 _FIRST_WORD: Final = re.compile(r"(?!fivespot|kube|containerd|sshd|sudo)[a-z]+(?:'s)?(?=[ ,:;]|$)")
@@ -51,7 +53,7 @@ def verdict_phrase(active: bool | None, reason: str) -> str:
 
 def stable_word(word: str, inactive: str = "inactive") -> str:
     """Return the word for ``-o json``, where scripts compare it."""
-    return {_FROZEN: inactive, _NO_FREEZE: "active"}.get(word, word)
+    return {_FROZEN: inactive, _NO_FREEZE: "active", SIBLING: "another name of the server"}.get(word, word)
 
 
 def receipt_line(health: Health) -> str:

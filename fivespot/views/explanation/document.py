@@ -27,7 +27,7 @@ def to_json(answer: Explanation) -> dict[str, Any]:
             "because": answer.because,
             "since": answer.since and rfc3339(answer.since),
             "precedence": [
-                {"name": r.name, "state": stable_word(r.state, "not active"), "decides": r.decides}
+                {"name": stable_word(r.name), "state": stable_word(r.state, "not active"), "decides": r.decides}
                 for r in answer.precedence
             ],
         },

@@ -38,7 +38,7 @@ from fivespot.views.explanation.verdict import Remedy, Settled
 from fivespot.views.schedule_warnings import warnings_for_machines
 from fivespot.views.shown_problems import with_changed_host_id
 from fivespot.views.summaries import summarize_machine
-from fivespot.views.wording import address_of, verdict_word, whose
+from fivespot.views.wording import SIBLING, address_of, verdict_word, whose
 
 _TEXT: Final = 2048
 """Bytes of the longest text that is shown; a status message may have half of it."""
@@ -345,7 +345,7 @@ def _shown_controls(evaluated: Evaluated) -> dict[Want, tuple[str, str]]:
     if snapshot.reclaim is not None:
         shown[Want.RECLAIMED] = "a reclaim", str(snapshot.reclaim).removeprefix("reclaimed ")
     if snapshot.siblings.taken_back is not None:
-        shown[Want.TAKEN_BACK] = "another ScheduledMachine", snapshot.siblings.taken_back.words
+        shown[Want.TAKEN_BACK] = SIBLING, snapshot.siblings.taken_back.words
     if snapshot.booking is not None and (snapshot.booking.start > snapshot.now or want is Want.BOOKED):
         shown[Want.BOOKED] = "a booking", str(snapshot.booking).removeprefix("booked ")
     if want is Want.HANDING_BACK:

@@ -342,6 +342,8 @@ def test_a_removed_member_whose_take_back_has_no_end_stays_until_it_is_deleted_a
     lab.desk.edit(schedule={"name": "retired"})
     lab.until(25)
     assert rig.named("bench").state("Scheduled") == ("False", "ServerTakenBack")
+    controls = rig.json("why bench")["wanted"]["precedence"]
+    assert [control["name"] for control in controls if control["decides"]] == ["another name of the server"]
     assert "DeleteMember" in [remedy["code"] for remedy in rig.json("why desk")["remedies"]]
     lab.desk.delete()
     for minute, enabled in ((26, False), (29, True)):
