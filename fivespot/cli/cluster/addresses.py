@@ -7,8 +7,8 @@ from contextlib import suppress
 from ipaddress import ip_address
 from typing import Final
 
-from fivespot.lending.servers import server_at, server_of
-from fivespot.lending.status import mapping_at
+from fivespot.lending.servers import read_server, server_at, server_of
+from fivespot.lending.status import Status, mapping_at
 from fivespot.runtime import ApiError, Object
 
 from .kinds import SCHEDULED_MACHINE
@@ -46,14 +46,18 @@ async def machines_at(session: Session, namespace: str | None, address: str) -> 
         with suppress(ApiError):
             machines = await session.objects(SCHEDULED_MACHINE.resource, namespace)
             if port is not None:
-                return [obj for obj in machines if _endpoint_of(obj) == wanted.endpoint]
-            return [obj for obj in machines if _without_port(_endpoint_of(obj)) == _without_port(wanted.endpoint)]
+                return [obj for obj in machines if wanted.endpoint in endpoints_of(obj)]
+            return [obj for obj in machines if _without_port(wanted.endpoint) in map(_without_port, endpoints_of(obj))]
     return []
 
 
-def _endpoint_of(machine: Object) -> str:
-    server = server_of(mapping_at(machine.decode(truncate=True), "spec"))
-    return "" if server is None else server.endpoint
+def endpoints_of(machine: Object) -> list[str]:
+    """Return the address and port of the server in the spec, and of earlier servers that are not known to be back."""
+    body = machine.decode(truncate=True)
+    status = Status(body.get("status"))
+    unconfirmed = (read_server(handback.server) for handback in status.unconfirmed)
+    servers = (server_of(mapping_at(body, "spec")), status.machine_server, *unconfirmed)
+    return sorted({server.endpoint for server in servers if server is not None and server.endpoint})
 
 
 def _without_port(endpoint: str) -> str:

@@ -16,7 +16,7 @@ from fivespot.runtime.errors import NotServedError
 from fivespot.views.summaries import summarize
 from fivespot.views.wording import listed
 
-from .addresses import is_address, machines_at
+from .addresses import endpoints_of, is_address, machines_at
 from .kinds import OPTIONAL_KINDS, SCHEDULED_MACHINE, DiscoveredKind, find_kind, named_kind
 from .session import NOT_INSTALLED, Session
 
@@ -111,12 +111,21 @@ async def _read(session: Session, target: NamedObject, kinds: Sequence[Discovere
 
 
 async def _by_address(session: Session, key: Key) -> Object | None:
-    """Find a machine by its server's address. :raises ConfigError: several match, or none matches an IP address."""
+    """Find a machine by its server's address.
+
+    :raises ConfigError: several match, the one that matches also has another server, or none matches an IP address.
+    """
     namespace, address = key
     found = await machines_at(session, namespace, address)
     if len(found) > 1:
         machines = listed([obj.head.name for obj in found])
         raise ConfigError(f"{address} is the address of {machines}; name the machine that you mean")
+    if found and len(endpoints := endpoints_of(found[0])) > 1:
+        name = found[0].head.name
+        raise ConfigError(
+            f"{name} has several addresses until its earlier server is back ({listed(endpoints)}); "
+            f"write {name} in place of {address} if you mean that machine"
+        )
     if not found and is_address(address):
         elsewhere = [str(obj.key) for obj in await machines_at(session, None, address)]
         hint = f"; it is that of {listed(elsewhere)}" if elsewhere else ""

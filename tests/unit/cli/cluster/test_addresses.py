@@ -32,3 +32,15 @@ def test_an_address_of_no_machine_or_of_several_chooses_none(servers):
     assert "the address of lab-5, lab-6; name the machine" in servers.refusal("reclaim 198.51.100.9 --for 1h")
     assert servers.refusal("why 198.51.100.70").endswith("has the address 198.51.100.70")
     assert servers.refusal("why 198.51.100.7 -n other").endswith("it is that of default/lab-1")
+
+
+def test_no_address_chooses_a_machine_that_is_still_on_its_earlier_server(lab):
+    lab.until(2, "06:00")
+    lab.lend({"address": "198.51.100.7"})
+    lab.until(2, "06:10")
+    lab.rig.named("lab-1").edit(infrastructureSpec={"spec": {"address": "198.51.100.77"}})
+    lab.rig.wait(30)
+    for address in ("198.51.100.7", "198.51.100.77"):
+        assert "lab-1" in lab.rig.refusal(f"reclaim {address} --for 1h")
+    lab.until(2, "07:30")
+    assert lab.rig.json("why 198.51.100.77")["machine"] == "default/lab-1"
