@@ -39,7 +39,7 @@ def require_machine(steps: Collection[Step]) -> None:
     if recipes and (reason := testhosts.unavailable()):
         raise ReleaseError(reason)
     if "prove" in recipes:
-        require("buildah", "runc", "skopeo")
+        require("buildah", "gpg", "podman", "runc", "skopeo")
         if reason := testguest.image.unavailable():
             raise ReleaseError(reason)
     if any(step.on_image_python for step in steps):
