@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import base64
+import shlex
 from contextlib import suppress
 from datetime import timedelta
 from typing import Any, Final
@@ -10,7 +11,7 @@ from typing import Any, Final
 from fivespot.api import names
 from fivespot.cli.cluster.provider_accounts import provider_accounts
 from fivespot.cli.existing_cluster.credential import MAKE_KUBECONFIG, USER_ROLES
-from fivespot.cli.existing_cluster.endpoint import Endpoint, parse_endpoint
+from fivespot.cli.existing_cluster.endpoint import Endpoint, endpoint_of, parse_endpoint
 from fivespot.cli.existing_cluster.objects import NO_CA_KEY
 from fivespot.lending.child_kinds import KUBEADM_CONFIG
 from fivespot.lending.status import text_at, value_at
@@ -26,7 +27,8 @@ from .used_cluster import APPLY, KUBECONFIG_FILE, UsedCluster
 _RENEW_AHEAD: Final = timedelta(days=30)
 _UNUSABLE_FIELDS: Final = ("exec", "auth-provider", "certificate-authority", "client-certificate", "client-key")
 """They name a plugin or a file, which Cluster API's Pod does not have."""
-_HAS_ROLES: Final = f"kubectl --kubeconfig {KUBECONFIG_FILE} auth can-i delete nodes --all-namespaces"
+_KUBECTL_WITH_FILE: Final = f"kubectl --kubeconfig {KUBECONFIG_FILE}"
+_HAS_ROLES: Final = f"{_KUBECTL_WITH_FILE} auth can-i delete nodes --all-namespaces"
 """Fails for a user without the roles, so that such a user does not replace one that works."""
 
 
@@ -117,7 +119,15 @@ def _store_kubeconfig(cluster: UsedCluster) -> tuple[str, str]:
     if cluster.is_from_connect:
         return advice, cluster.connect_again("secrets")
     store = _store(cluster, _secret_key(cluster, "kubeconfig"), f"--from-file=value={KUBECONFIG_FILE}")
-    return advice, f"{_HAS_ROLES} && {store}"
+    return advice, " && ".join([*_set_address(cluster), _HAS_ROLES, store])
+
+
+def _set_address(cluster: UsedCluster) -> list[str]:
+    """Write the Cluster's endpoint into the file, because kubeadm only guesses the address."""
+    if (endpoint := endpoint_of(cluster.body)) is None:
+        return []
+    entry_name = f"$({_KUBECTL_WITH_FILE} config view --minify -o 'jsonpath={{.clusters[0].name}}')"
+    return [f'{_KUBECTL_WITH_FILE} config set-cluster "{entry_name}" --server={shlex.quote(endpoint.url)}']
 
 
 def _store_authority(cluster: UsedCluster, key: Key, present: Object | None) -> tuple[str, str]:
