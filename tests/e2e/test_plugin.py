@@ -113,6 +113,7 @@ def test_doctor_trusts_a_labelled_deployment_only_if_an_administrator_named_its_
 
 
 @pytest.mark.long
+@pytest.mark.newest  # Kubernetes 1.34 quotes the type of a value that fails a rule, and not the value.
 @pytest.mark.timeout(900)
 def test_the_pages_show_what_the_plugin_prints(own_environment: Callable[..., Environment], tmp_path: Path) -> None:
     environment = own_environment()
