@@ -46,6 +46,8 @@ def main() -> None:
         records["unreachable"] = import_module("compat.unreachable").Unreachable(checkout).record()
     if "ScheduledMachine/v1beta1.status.host.joinBrokeOff" in records["schemas"]:
         records["broken_joins"] = import_module("compat.broken_joins").BrokenJoins(checkout).record()
+    if (script := checkout / "servers" / "prepare-server").exists():
+        records["preparation"] = {script.name: script.read_text()}
     folder.mkdir(parents=True)
     for name, record in records.items():
         lines = (f"{json.dumps(key)}: {json.dumps(value, separators=(',', ':'))}" for key, value in record.items())

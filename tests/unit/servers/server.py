@@ -126,6 +126,7 @@ class Run(NamedTuple):
 class Server:
     def __init__(self, template: Path, root: Path) -> None:
         self.root = root
+        self.script = SCRIPT
         self.repository = f"file:{template / 'kubernetes'}"
         self._controls = root.with_name(f"{root.name}.controls")
         shutil.copytree(template / "root", root, symlinks=True)
@@ -175,7 +176,7 @@ class Server:
             moments.write_text(f"{killed_at}\n")
         try:
             note_group = f'echo $$ >{self._controls}/process-group; exec sh "$@"'
-            return self._run("-c", note_group, "sh", str(SCRIPT), *arguments)
+            return self._run("-c", note_group, "sh", str(self.script), *arguments)
         finally:
             moments.unlink(missing_ok=True)
 

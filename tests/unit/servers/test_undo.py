@@ -3,8 +3,10 @@
 import pytest
 
 from support.apt_repository import Package
+from support.releases import PREPARING_RELEASES, preparation_script
+from support.sweeps import ends_then_long
 
-from .server import CONFIG, DOCKERS_CONFIG, OWNERS_RULE, RECORD, kubernetes_packages
+from .server import CONFIG, DOCKERS_CONFIG, OWNERS_RULE, RECORD, SCRIPT, kubernetes_packages
 
 pytestmark = pytest.mark.costly
 
@@ -40,6 +42,20 @@ def test_a_server_that_was_lent_is_as_before(server, ways):
     server.succeed("undo")
     assert server.state() == undone
     server.succeed("apply")
+
+
+@pytest.mark.parametrize("release", ends_then_long(PREPARING_RELEASES))
+def test_a_server_that_a_release_prepared_is_upgraded_and_restored(server, tmp_path, release):
+    before = server.state(*RESTORED)
+    server.script = tmp_path / "prepare-server"
+    server.script.write_text(preparation_script(release))
+    server.succeed("apply", "--workstation=ana")
+
+    server.script = SCRIPT
+    server.succeed("apply", "--workstation=ana", "--kubernetes=1.35")
+    assert server.packages()["kubelet"].startswith("1.35")
+    server.succeed("undo")
+    assert server.state(*RESTORED) == before
 
 
 def test_the_first_record_outlasts_later_runs(server):
