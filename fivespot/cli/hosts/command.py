@@ -93,7 +93,7 @@ def _added(listed: Sequence[dict[str, Any]], rows: Sequence[dict[str, Any]]) -> 
 def _confirm_removal(path: Path, gone: Sequence[str]) -> None:
     click.echo(printable(f"This removes {count(len(gone), 'host')} from {path}: {_some(gone)}"), err=True)
     if not click.confirm("With --add they would stay. Remove them?", err=True):
-        raise ConfigError(f"{path}: is unchanged; to keep its hosts, run the command again with --add")
+        raise ConfigError(f"{path} is unchanged; to keep its hosts, run the command again with --add")
 
 
 def _write(

@@ -85,7 +85,8 @@ def brief(explanation: Explanation) -> Brief:
     stated_times = {facts.back_until} if states_next_lending else set()
     if place is Whereabouts.LENT and not health.problem(Code.AT_RISK):
         stated_times = {facts.lent_until}
-    coming = (each for each in explanation.next if not each.minor and (each.at is None or each.at not in stated_times))
+    major = (each for each in explanation.next if not each.minor)
+    coming = (each for each in major if each.is_booking or each.at is None or each.at not in stated_times)
     remedy = _first_remedy(explanation, place)
     return Brief(
         opening.where,

@@ -41,12 +41,18 @@ def circumstances(evaluated: Evaluated, forecast: MachineForecast, name: str, un
         hold=clean(_describe_pause(evaluated, status), _MAX_TEXT_BYTES),
         progress=clean(sentence(plain(status.message if unknown else _describe_progress(evaluated))), _MAX_TEXT_BYTES),
         unknown=clean(unknown, _MAX_TEXT_BYTES),
-        lent_until=status.handback_deadline or (shutdown.drain if shutdown else None),
+        lent_until=_early_drain(status) or status.handback_deadline or (shutdown.drain if shutdown else None),
         back_until=back_until,
         at_least=at_least,
         deleting=snapshot.head.deleting,
         running=_reported_running(status) if unknown else machine is not None and not machine.deleting,
     )
+
+
+def _early_drain(status: Status) -> datetime | None:
+    """Return the end of a grace period that a control such as a reclaim has begun, whatever the deadline is."""
+    leads_to_deadline = status.decided_by in (Want.INACTIVE, Want.HANDING_BACK, Want.BOOKED)
+    return None if leads_to_deadline else status.next_cleanup
 
 
 def _has_forecast(evaluated: Evaluated) -> bool:

@@ -35,11 +35,13 @@ class Next:
     """A coming event; ``at`` is None if its time is unknown.
 
     :param minor: it changes nothing on the server, or the opening sentences tell of it.
+    :param is_booking: it says who has booked the server and until when, so it says more than its time.
     """
 
     at: datetime | None
     what: str
     minor: bool = False
+    is_booking: bool = False
 
 
 def forecast_of(evaluated: Evaluated) -> MachineForecast:
@@ -181,7 +183,7 @@ def _booking_events(evaluated: Evaluated, forecast: MachineForecast) -> Iterator
         if start is None or start <= snapshot.now:
             continue
         is_cause = evaluated.plan.want is Want.BOOKED and start == snapshot.booked and snapshot.machine is not None
-        yield Next(start, message, minor=is_cause)
+        yield Next(start, message, minor=is_cause, is_booking=True)
         if (end := until and forecast.released(until)) not in ends:
             ends.add(end)
             yield Next(end, "the booking ends", minor=True)

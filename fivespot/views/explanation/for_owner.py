@@ -29,7 +29,7 @@ def for_owner(explanation: Explanation, machine: LendingSummary, user: Identity)
     coming = (
         Next(status.next_cleanup or status.handback_start, "the drain begins"),
         Next(health.deadline.gone_by, "the server is due back"),
-        *(Next(each.start, booking_begins(each)) for each in machine.reclaims),
+        *(Next(each.start, booking_begins(each), is_booking=True) for each in machine.reclaims),
     )
     ahead = (entry for entry in coming if entry.at is not None and entry.at > explanation.at)
     return replace(

@@ -43,7 +43,7 @@ class Circumstances:
     :param hold: the clause on a hold, a pause or the administrator's stop, if there is one.
     :param progress: the sentence on what a join or a hand-back waits for.
     :param unknown: why the present state cannot be judged. ``status`` is then the controller's last report.
-    :param lent_until: the deadline, or without one the start of the drain.
+    :param lent_until: the deadline, or the start of the drain if no deadline ends the lending.
     :param back_until: when it is lent again, or with ``at_least`` the earliest time for that.
     :param running: its Machine exists, and nobody has deleted it yet.
     """

@@ -80,6 +80,27 @@ def test_every_booking_is_listed_once(lab):
     assert re.findall(r"(\S+) 00:00 \(in", lab.run("why lab-1")) == sorted(days)
 
 
+def test_the_booking_that_ends_a_lending_is_listed(lab):
+    lab.until(1, "18:59")
+    lab.lend(HEALTHY)
+    lab.until(1, "19:05")
+    lab.run("reclaim lab-1 --from 23:00 --for 2h --reason backup")
+    lab.rig.wait(5)
+    assert lab.run("why lab-1").count("backup") == 1
+
+
+@pytest.mark.parametrize("control", ["reclaim", "enabled"])
+def test_a_lending_that_is_ended_early_lasts_until_its_drain_and_not_until_the_deadline(lab, control):
+    lab.until(1, "18:59")
+    lab.lend(HEALTHY)
+    lab.until(1, "19:05")
+    lab.rig.named("lab-1").edit(gracefulShutdownTimeout="10m", enabled=control != "enabled")
+    if control == "reclaim":
+        lab.run("reclaim lab-1 --for 2h")
+    lab.rig.wait(5)
+    assert re.findall(r" (\d\d:\d\d)", lab.run("why lab-1").splitlines()[0]) == ["19:15"]
+
+
 def test_a_namespace_without_machines_is_named_and_not_called_fine(lab):
     lab.lend(HEALTHY)
     done = lab.rig.run("why --all -n nowhere")
