@@ -12,6 +12,7 @@ from support.doc_pages import blocks_run_by, read_page
 from support.guide import LAB
 from support.transcript import DOCS
 from testguest import Guest
+from testhosts import KUBELET
 
 from .lender import WAIT_TIMEOUT, Lender
 
@@ -38,6 +39,8 @@ class Administrator:
         self.home.mkdir()
         (self.home / "servers").symlink_to(REPOSITORY / "servers")
         (self.home / "preparation.yaml").write_text(read_page(_PREPARE).files["preparation.yaml"])
+        # The test cluster joins nodes as a cluster of the guest's version would, but its API server may be newer.
+        self.add_setting(f"kubernetes: v{KUBELET}")
         self.write_lab(LAB)
         guest.run(_ADD_USER)
         make_key, self._playbook = (block.steps[0].script.strip() for block in blocks_run_by(_PREPARE, _THIS_FILE))
