@@ -139,8 +139,7 @@ def teardown_topic(server: WatchedServer) -> str:
 
 def _handback_alert(server: WatchedServer, health: Health, now: datetime) -> Alert | None:
     """Return an alert if the removal of the current Machine is at risk, late, stuck or unreported."""
-    host_status = server.status.host
-    address = (host_status and machine_address(host_status)) or server.address
+    address = server.lent_address
     due = health.deadline.gone_by
     if (risk := health.problem(Code.AT_RISK)) is not None:
         return Alert(NotificationKind.AT_RISK, server.machine_uid, address, risk.message, due)

@@ -93,9 +93,11 @@ def _end_of_handback(state: AlertState, server: WatchedServer, health: Health, f
     if address_changed and (state.namespace, state.address) in fleet.unconfirmed_addresses:
         # The message would name the former server, and the health is that of the present server.
         return None
+    former_in_use = address_changed and (state.namespace, state.address) in fleet.occupied_addresses
     if (
         state.problem is NotificationKind.NOT_CONFIRMED
         and address_changed
+        and not former_in_use
         and state.topic
         and state.topic in server.confirmed
     ):
@@ -104,7 +106,7 @@ def _end_of_handback(state: AlertState, server: WatchedServer, health: Health, f
         return None
     if health.state is State.UP and health.wanted:
         return _ending_while_lent(state, health)
-    return _ending_while_unused(state, server, fleet) if health.unused else None
+    return _ending_while_unused(state, server, fleet) if health.unused and not former_in_use else None
 
 
 def _ending_while_lent(state: AlertState, health: Health) -> NotificationKind | None:

@@ -10,6 +10,7 @@ import zlib
 from collections.abc import Collection, Mapping
 from dataclasses import dataclass, field
 from datetime import UTC, datetime
+from functools import cached_property
 from typing import Any, Final
 
 import msgspec
@@ -108,6 +109,12 @@ class WatchedServer:
         return text_at(self.status.raw, "machineRef", "uid")
 
     @property
+    def lent_address(self) -> str:
+        """The address that its Machine was made for, or else the one in its spec."""
+        host_status = self.status.host
+        return (host_status and machine_address(host_status)) or self.address
+
+    @property
     def history_since(self) -> str:
         return text_at(mapping_at(self.status.raw, "history"), "since")
 
@@ -120,7 +127,7 @@ class WatchedServer:
         return with_missed_booking(self.reported_health.at(now, None), self.status, self.reclaims, now)
 
 
-@dataclass(frozen=True, slots=True)
+@dataclass(frozen=True)
 class Fleet:
     """All ScheduledMachines at one instant.
 
@@ -135,6 +142,15 @@ class Fleet:
     index: Servers
     unconfirmed_addresses: Collection[tuple[str, str]]
     just_deleted: Mapping[str, WatchedServer] = field(default_factory=dict)
+
+    @cached_property
+    def occupied_addresses(self) -> Collection[tuple[str, str]]:
+        """The namespace and address of each server that a Machine is on."""
+        return {
+            (key.namespace, server.lent_address)
+            for key, server in self.servers.items()
+            if server.status.has_machine and not server.reported_health.unused
+        }
 
     def watches(self, namespace: str) -> bool:
         return None in self.readable or namespace in self.readable

@@ -117,3 +117,21 @@ async def test_a_server_is_not_back_while_a_sibling_has_an_unconfirmed_handback(
         confirm(night.rig)
         await night.until(34)
         assert post.titles(OWNER)[1:] == ["Your server desk is back"]
+
+
+@pytest.mark.costly
+@pytest.mark.contract("G2")
+async def test_a_former_address_is_not_back_while_another_machine_is_on_it(tmp_path):
+    async with lent_with_messages(tmp_path, guard=False) as (night, post):
+        night.host.fail("cut off")
+        await night.until(21)
+        night.rig.edit(enabled=False, infrastructureSpec={"spec": {"address": "spare.example"}})
+        night.host.recover()
+        night.lend("desk", (22, 40), guard=False)
+        await night.until(30)
+        assert night.host.running
+        assert not night.status.unconfirmed
+        assert post.titles(OWNER) == ["Your server web is not confirmed as back"]
+        await night.until(43)
+        assert not night.host.running
+        assert post.titles(OWNER)[1:] == ["Your server web is back"]
