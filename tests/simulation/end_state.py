@@ -75,6 +75,9 @@ def _machine(obj: Json, reference: ReferenceModel) -> Iterator[str]:
     ready = {c["type"]: c["status"] for c in status.get("conditions") or ()}
     if ready.get("Ready") != "True" or "Reconciling" in ready or "Stalled" in ready:
         yield f"{name} is not settled: {ready}"
+    # One more write is due, once the machine has been ready for long enough (B12.10).
+    if state == "up" and status.get("missedWindows"):
+        yield f"{name} is up and still counts missed windows"
     machines = reference.machines_of(uid)
     if len(machines) != (state == "up"):
         yield f"{name} has {len(machines)} Machines, wanted: {state}"

@@ -70,3 +70,9 @@ def test_a_replacement_whose_delay_has_passed_during_a_pause_is_not_delayed_agai
 @pytest.mark.contract("B1.24")
 def test_a_machine_that_was_ready_while_no_manager_ran_gets_its_whole_timeout() -> None:
     kind_of(8000016)(8000016).play()
+
+
+@pytest.mark.long
+@pytest.mark.contract("B12.10")
+def test_a_machine_without_a_close_settles_once_its_count_of_missed_windows_has_ended() -> None:
+    kind_of(9000047)(9000047).play()
