@@ -114,3 +114,9 @@ def test_the_rules_detect_a_manager_that_still_relies_on_the_guard_of_such_a_ser
     monkeypatch.setattr(host, "_escalate_silent_handback", lambda handback, facts: handback)
     with pytest.raises(AssertionError, match="host/no_message: host-"):
         HostDay(13).play()
+
+
+@pytest.mark.long
+@pytest.mark.contract("G2")
+def test_the_guarantees_hold_when_a_machine_with_an_unconfirmed_handback_swaps_its_address():
+    HostDay(9000006).play()
