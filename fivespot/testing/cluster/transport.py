@@ -86,6 +86,9 @@ class ServerTransport:
         await asyncio.sleep(0)
 
     async def _answer(self, request: Request) -> apiserver.ApiResponse:
+        if request.permit is not None:
+            # The process may have been paused since the leader gate checked: other tasks have run in between.
+            request.permit.check()
         headers = {"user-agent": self._user_agent, **{name.lower(): value for name, value in request.headers.items()}}
         asked = apiserver.ApiRequest(
             request.method, request.path, list(request.query.items()), headers, request.body or b""

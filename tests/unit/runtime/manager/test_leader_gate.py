@@ -6,12 +6,14 @@ import asyncio
 import itertools
 import json
 import random
+from contextlib import nullcontext
 from dataclasses import dataclass, field
 from datetime import UTC, datetime
 from typing import Any
 
 import pytest
 
+from fivespot.apiserver import ApiRequest, ApiResponse
 from fivespot.runtime.client import Client, Request, Response, Transport
 from fivespot.runtime.client.transport import ByteStream, Limits
 from fivespot.runtime.clock import LoopClock
@@ -19,6 +21,7 @@ from fivespot.runtime.errors import FivespotError, NotLeaderError
 from fivespot.runtime.manager import Election, ElectionSettings
 from fivespot.runtime.manager.leader_gate import LeaderGate, Term
 from fivespot.runtime.objects import Key, Resource, merge_patch
+from fivespot.testing.cluster.transport import ServerTransport
 from support.pausable import PROCESS, PausableLoop
 from support.sweeps import first
 
@@ -300,3 +303,25 @@ def test_without_the_gate_such_a_leader_does_write() -> None:
     """The control: without the gate, this scenario does produce a late write."""
     runs = (play(pause_at=step, length=20.0, with_gate=False, seconds=UNTIL + 3)[0] for step in STEPS)
     assert any(world.late for world in runs)
+
+
+@pytest.mark.contract("B5.5")
+@pytest.mark.parametrize(("length", "sent"), [(9.0, True), (11.0, False)])
+def test_a_write_paused_behind_the_gate_reaches_the_in_process_server_only_in_time(length: float, sent: bool) -> None:
+    arrived: list[float] = []
+
+    async def handle(request: ApiRequest) -> ApiResponse:
+        arrived.append(asyncio.get_running_loop().time())
+        return ApiResponse(200, [], b"{}")
+
+    async def main() -> None:
+        clock = LoopClock(datetime(2026, 3, 1, tzinfo=UTC))
+        gate = LeaderGate(ServerTransport(handle), clock)
+        gate.term = Term(clock, held_until=clock.monotonic() + 10)
+        PROCESS.set("a")
+        with nullcontext() if sent else pytest.raises(NotLeaderError, match="was not renewed in time"):
+            await gate.request(write())
+
+    with asyncio.Runner(loop_factory=lambda: PausableLoop(victim="a", pause_at=1, length=length)) as runner:
+        runner.run(main())
+    assert arrived == ([length] if sent else [])
