@@ -33,6 +33,7 @@ def circumstances(evaluated: Evaluated, forecast: MachineForecast, name: str, un
     machine = snapshot.machine
     back_until, at_least = _back_until(evaluated, forecast)
     shutdown = forecast.first_shutdown if _has_forecast(evaluated) else None
+    early_drain = None if forecast.decision_at(snapshot.now).freezes else _early_drain(status)
     return Circumstances(
         name=name,
         now=snapshot.now,
@@ -41,7 +42,7 @@ def circumstances(evaluated: Evaluated, forecast: MachineForecast, name: str, un
         hold=clean(_describe_pause(evaluated, status), _MAX_TEXT_BYTES),
         progress=clean(sentence(plain(status.message if unknown else _describe_progress(evaluated))), _MAX_TEXT_BYTES),
         unknown=clean(unknown, _MAX_TEXT_BYTES),
-        lent_until=_early_drain(status) or status.handback_deadline or (shutdown.drain if shutdown else None),
+        lent_until=early_drain or status.handback_deadline or (shutdown.drain if shutdown else None),
         back_until=back_until,
         at_least=at_least,
         deleting=snapshot.head.deleting,
