@@ -33,7 +33,7 @@ def circumstances(evaluated: Evaluated, forecast: MachineForecast, name: str, un
     machine = snapshot.machine
     back_until, at_least = _back_until(evaluated, forecast)
     shutdown = forecast.first_shutdown if _has_forecast(evaluated) else None
-    early_drain = None if forecast.decision_at(snapshot.now).freezes else _early_drain(status)
+    early_drain = None if forecast.decision_at(snapshot.now).freezes else _early_drain(status, forecast)
     return Circumstances(
         name=name,
         now=snapshot.now,
@@ -50,10 +50,13 @@ def circumstances(evaluated: Evaluated, forecast: MachineForecast, name: str, un
     )
 
 
-def _early_drain(status: Status) -> datetime | None:
+def _early_drain(status: Status, forecast: MachineForecast) -> datetime | None:
     """Return the end of a grace period that a control such as a reclaim has begun, whatever the deadline is."""
     leads_to_deadline = status.decided_by in (Want.INACTIVE, Want.HANDING_BACK, Want.BOOKED)
-    return None if leads_to_deadline else status.next_cleanup
+    if leads_to_deadline or (drain := status.next_cleanup) is None:
+        return None
+    reclaim_ends_first = status.decided_by == Want.RECLAIMED and not forecast.decision_at(drain).want.down
+    return None if reclaim_ends_first else drain
 
 
 def _has_forecast(evaluated: Evaluated) -> bool:

@@ -101,6 +101,15 @@ def test_a_lending_that_is_ended_early_lasts_until_its_drain_and_not_until_the_d
     assert re.findall(r" (\d\d:\d\d)", lab.run("why lab-1").splitlines()[0]) == ["19:15"]
 
 
+def test_a_reclaim_that_ends_within_the_grace_period_does_not_end_the_lending(lab):
+    lab.until(1, "18:59")
+    lab.lend(HEALTHY)
+    lab.until(1, "19:05")
+    lab.rig.named("lab-1").edit(gracefulShutdownTimeout="10m")
+    lab.run("reclaim lab-1 --for 5m")
+    assert "is lent until Tue 2027-03-02 07:00" in lab.run("why lab-1")
+
+
 def test_a_namespace_without_machines_is_named_and_not_called_fine(lab):
     lab.lend(HEALTHY)
     done = lab.rig.run("why --all -n nowhere")
