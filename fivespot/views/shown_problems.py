@@ -11,6 +11,7 @@ from fivespot.lending.health import Health
 from fivespot.lending.host_status import UnconfirmedHandback
 from fivespot.lending.problems import Code, Problem
 from fivespot.lending.servers import Server, read_server
+from fivespot.lending.status import Status
 from fivespot.views.plain_words import plain
 from fivespot.views.urgency import Urgency, urgency_of
 
@@ -65,6 +66,16 @@ def shown_problems(health: Health) -> list[Problem]:
         # The clean-up hangs because the server is unreachable, so that comes first.
         problems.sort(key=lambda each: each.reason != Reason.HOST_SILENT)
     return sorted(problems, key=lambda each: min(urgency_of(each), Urgency.FAULT))
+
+
+def server_to_check(status: Status, health: Health, in_spec: Server | None) -> Server | None:
+    """Return the server that the most urgent problem is about. The spec may name another one by now."""
+    problem = health.first_problem
+    if problem is not None and problem.code is Code.NOT_CONFIRMED and status.unconfirmed and not status.has_machine:
+        worst = min(reversed(status.unconfirmed), key=lambda handback: handback.silent)
+        former = read_server(worst.server)
+        return in_spec if former is None or former.same_as(in_spec) else former
+    return status.machine_server or in_spec
 
 
 def changed_host_id(handback: UnconfirmedHandback, server: Server | None) -> str:

@@ -29,7 +29,13 @@ from fivespot.runtime import Key, Object
 from fivespot.runtime.objects import group_of, rfc3339
 from fivespot.views.plain_words import plain
 from fivespot.views.schedule_warnings import schedule_warnings, warnings_for_machines
-from fivespot.views.shown_problems import problem_line, problem_word, shown_problems, with_changed_host_id
+from fivespot.views.shown_problems import (
+    problem_line,
+    problem_word,
+    server_to_check,
+    shown_problems,
+    with_changed_host_id,
+)
 from fivespot.views.urgency import Urgency, worst_urgency
 from fivespot.views.whereabouts import Whereabouts, whereabouts
 from fivespot.views.wording import address_of, count, listed, natural, receipt_line, verdict_word, whose
@@ -264,19 +270,20 @@ def summarize(kind: LendableKind, obj: Object) -> LendingSummary:
     """Read an object of a lendable kind."""
     head, body = obj.head, obj.decode(truncate=True)
     status, server = Status(body.get("status")), server_of(mapping_at(body, "spec"))
+    health = health_of(status, head.generation)
     return LendingSummary(
         kind=kind,
         key=obj.key,
         uid=head.uid,
         schedule=kind.schedule_of(head.namespace, body),
         status=status,
-        health=with_changed_host_id(health_of(status, head.generation), status.unconfirmed, server),
+        health=with_changed_host_id(health, status.unconfirmed, server),
         kill_switch=value_at(body, "spec", "killSwitch") is True,
         pause=read_pause(head.annotations),
         reclaims=tuple(with_emergency(head.annotations)),
         set_name=head.labels.get(names.LABEL_SET, "") if kind is MACHINES else "",
         owners=owners_of(mapping_at(body, "spec")),
-        address=address_of(status.machine_server or server),
+        address=address_of(server_to_check(status, health, server)),
     )
 
 

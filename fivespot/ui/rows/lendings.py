@@ -32,7 +32,7 @@ from fivespot.runtime import Head, Key, Object
 from fivespot.runtime.errors import ProtocolError
 from fivespot.runtime.objects import share
 from fivespot.views.plain_words import plain
-from fivespot.views.shown_problems import with_changed_host_id
+from fivespot.views.shown_problems import server_to_check, with_changed_host_id
 from fivespot.views.whereabouts import unreachable_since
 from fivespot.views.wording import address_of
 
@@ -95,7 +95,8 @@ def read_lending(obj: Object, kind: LendableKind, now: datetime) -> tuple[Machin
     binding = None
     if kind.children is Children.MACHINE:
         binding = binding_from(head, server_named(obj), situation.own.switches, status)
-        make_row = _machine(spec, situation.terms, _reclaims(head.annotations, status, now), binding.server)
+        server = server_to_check(status, health, binding.server)
+        make_row = _machine(spec, situation.terms, _reclaims(head.annotations, status, now), server)
         health = with_changed_host_id(health, status.unconfirmed, binding.server)
     else:
         make_row = _capacity(kind, status)

@@ -36,7 +36,7 @@ from fivespot.views.explanation.opening import Circumstances, Opening, opening
 from fivespot.views.explanation.remedies import remedies
 from fivespot.views.explanation.verdict import Remedy, Settled
 from fivespot.views.schedule_warnings import warnings_for_machines
-from fivespot.views.shown_problems import with_changed_host_id
+from fivespot.views.shown_problems import server_to_check, with_changed_host_id
 from fivespot.views.summaries import summarize_machine
 from fivespot.views.wording import SIBLING, address_of, verdict_word, whose
 
@@ -273,7 +273,7 @@ def _owners_and_address(evaluated: Evaluated, health: Health) -> str:
     if health.first_problem is None:
         return ""
     spec = mapping_at(evaluated.body, "spec")
-    return whose(owners_of(spec), address_of(evaluated.reported.machine_server or server_of(spec)))
+    return whose(owners_of(spec), address_of(server_to_check(evaluated.reported, health, server_of(spec))))
 
 
 def _state(evaluated: Evaluated, ready: Statement) -> tuple[str, str, str]:

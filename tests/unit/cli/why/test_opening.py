@@ -7,6 +7,7 @@ import pytest
 
 from fivespot.views.plain_words import root_cause
 from fivespot.views.wording import sentence
+from support.page import page_rows
 
 HEALTHY = {}
 CLEAN_UP_HANGS = {"delete": "Never"}
@@ -58,9 +59,11 @@ def test_the_server_to_check_is_that_of_the_machine_after_an_edit_of_the_address
     lab.until(2, "06:15")
     [before] = re.findall(r"Contact .*", lab.run("why lab-1"))
     lab.rig.named("lab-1").edit(hostID="spare", infrastructureSpec={"spec": {"address": "198.51.100.77"}})
-    lab.rig.wait(30)
-    assert before in lab.run("why lab-1")
-    assert "198.51.100.77" not in lab.run("tree lab-1")
+    for time in ("06:16", "07:40"):
+        lab.until(2, time)
+        assert before in lab.run("why lab-1")
+        assert "198.51.100.77" not in lab.run("tree lab-1")
+        assert lab.rig.do(page_rows(lab.rig.client, "default"))["default/lab-1"]["address"] == "192.0.2.101"
 
 
 def test_a_lent_machine_with_a_booking_takes_six_lines(lab):
