@@ -6,7 +6,7 @@ from dataclasses import replace
 
 from fivespot.contract import clean
 from fivespot.lending.kinds import SCHEDULED_MACHINES
-from fivespot.lending.server_view import Servers
+from fivespot.lending.server_view import Servers, ServerView
 from fivespot.runtime.cache import Cache
 from fivespot.runtime.objects import Change, ChangeType, Key
 
@@ -62,5 +62,9 @@ def _with_reclaims_of_siblings(server: WatchedServer, index: Servers) -> Watched
     """
     if not index or not server.status.has_objects:
         return server
-    theirs = [reclaim for other in index.of(server.binding).siblings for reclaim in other.own.reclaims]
+    made_for, in_spec = server.status.machine_server, server.binding.server
+    view = index.of(server.binding)
+    if made_for is not None and (in_spec is None or made_for.endpoint != in_spec.endpoint):
+        view = ServerView(server.binding, index, (made_for,))
+    theirs = [reclaim for other in view.siblings for reclaim in other.own.reclaims]
     return replace(server, reclaims=(*server.reclaims, *theirs)) if theirs else server

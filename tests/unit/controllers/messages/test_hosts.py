@@ -5,6 +5,7 @@ from __future__ import annotations
 import pytest
 
 from fivespot.api import names
+from fivespot.contract.reclaim import ANNOTATION_RECLAIM
 from support.messages import OWNER, lent_with_messages
 from support.nights import ADDRESS
 
@@ -135,3 +136,18 @@ async def test_a_former_address_is_not_back_while_another_machine_is_on_it(tmp_p
         await night.until(43)
         assert not night.host.running
         assert post.titles(OWNER)[1:] == ["Your server web is back"]
+
+
+@pytest.mark.contract("G1")
+async def test_a_booking_of_the_next_address_does_not_make_the_present_server_late(tmp_path):
+    spare = {"spec": {"address": "spare.example"}}
+    async with lent_with_messages(tmp_path, guard=False) as (night, post):
+        night.lend("desk", (40, 50), guard=False)
+        night.rig.named("desk").edit(infrastructureSpec=spare)
+        night.rig.edit(infrastructureSpec=spare)
+        await night.until(4)
+        booking = 'ben|{"from":"2026-01-05T00:06:00Z","until":"2026-01-05T01:00:00Z"}'
+        night.rig.named("desk").annotate({f"{ANNOTATION_RECLAIM}.backup": booking})
+        await night.until(12)
+        assert night.host.running
+        assert post.counts() == {}
