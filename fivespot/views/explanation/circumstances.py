@@ -33,7 +33,7 @@ def circumstances(evaluated: Evaluated, forecast: MachineForecast, name: str, un
     machine = snapshot.machine
     back_until, at_least = _back_until(evaluated, forecast)
     shutdown = forecast.first_shutdown if _has_forecast(evaluated) else None
-    early_drain = None if forecast.decision_at(snapshot.now).freezes else _early_drain(status, forecast)
+    early_drain = _early_drain(status, forecast, snapshot.now)
     return Circumstances(
         name=name,
         now=snapshot.now,
@@ -50,13 +50,14 @@ def circumstances(evaluated: Evaluated, forecast: MachineForecast, name: str, un
     )
 
 
-def _early_drain(status: Status, forecast: MachineForecast) -> datetime | None:
+def _early_drain(status: Status, forecast: MachineForecast, now: datetime) -> datetime | None:
     """Return the end of a grace period that a control such as a reclaim has begun, whatever the deadline is."""
     leads_to_deadline = status.decided_by in (Want.INACTIVE, Want.HANDING_BACK, Want.BOOKED)
     if leads_to_deadline or (drain := status.next_cleanup) is None:
         return None
-    reclaim_ends_first = status.decided_by == Want.RECLAIMED and not forecast.decision_at(drain).want.down
-    return None if reclaim_ends_first else drain
+    decision = forecast.decision_at(max(drain, now))
+    reclaim_ends_first = status.decided_by == Want.RECLAIMED and not decision.want.down
+    return None if decision.freezes or reclaim_ends_first else drain
 
 
 def _has_forecast(evaluated: Evaluated) -> bool:

@@ -104,6 +104,17 @@ def test_a_lending_that_is_ended_early_lasts_until_its_drain_and_not_until_the_d
     assert re.findall(r" (\d\d:\d\d)", lab.run("why lab-1").splitlines()[0]) == ["19:15"]
 
 
+def test_a_hold_that_ends_within_the_grace_period_does_not_delay_the_drain(lab):
+    lab.until(1, "18:59")
+    lab.lend(HEALTHY)
+    lab.until(1, "19:05")
+    lab.rig.named("lab-1").edit(gracefulShutdownTimeout="10m", enabled=False)
+    lab.rig.wait(5)
+    lab.run("hold lab-1 --for 5m")
+    lab.rig.wait(5)
+    assert "19:15" in lab.run("why lab-1").splitlines()[0]
+
+
 def test_a_reclaim_that_ends_within_the_grace_period_does_not_end_the_lending(lab):
     lab.until(1, "18:59")
     lab.lend(HEALTHY)
