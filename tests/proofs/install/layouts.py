@@ -126,6 +126,7 @@ def _customized(cluster: BareCluster, values: Json) -> Facts:
     certificate = (f"--cert={plane.credentials.cert_file}", f"--key={plane.credentials.key_file}")
     plane.kubectl("create", "secret", "tls", "serving", "-n", SYSTEM_NAMESPACE, *certificate)
     plane.kubectl("create", "configmap", "authorities", "-n", SYSTEM_NAMESPACE, f"--from-file={plane.ca_file}")
+    plane.kubectl("create", "priorityclass", values["priorityClassName"], "--value=1000000")
     roles = run(sys.executable, "-m", "fivespot.cli", "rbac", "--kubeconfig", plane.admin_kubeconfig)
     values["rbac"]["enumerated"] = roles
     cluster.install(values)
