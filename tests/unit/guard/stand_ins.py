@@ -7,6 +7,7 @@ processes, services, the network or time is a stand-in, which hands its argument
 from __future__ import annotations
 
 import os
+import re
 import select
 import shutil
 import signal
@@ -130,12 +131,37 @@ def _family(pids: Iterable[int]) -> dict[int, bool]:
     found = {}
     for pid in pids:
         try:
-            children = Path(f"/proc/{pid}/task/{pid}/children").read_text()
-            descendants = _family(map(int, children.split()))
-            state = Path(f"/proc/{pid}/stat").read_text().rpartition(") ")[2][0]
-            unchanged = children == Path(f"/proc/{pid}/task/{pid}/children").read_text()
+            before = _read_activity(pid)
+            descendants = _family(before.children)
+            waits = bool(descendants) and before.state == "S" and not _is_runnable(pid)
+            after = _read_activity(pid)
         except OSError:
             continue
-        if state != "Z":
-            found.update({pid: state == "S" and unchanged and bool(descendants), **descendants})
+        if before.state != "Z":
+            found.update({pid: waits and before == after, **descendants})
     return found
+
+
+class _Activity(NamedTuple):
+    state: str
+    context_switches: list[str]
+    children: list[int]
+
+
+def _read_activity(pid: int) -> _Activity:
+    status = Path(f"/proc/{pid}/status").read_text()
+    children = Path(f"/proc/{pid}/task/{pid}/children").read_text()
+    return _Activity(
+        state=re.search(r"State:\s(\w)", status)[1],
+        context_switches=re.findall(r"ctxt_switches:\s(\d+)", status),
+        children=[int(child) for child in children.split()],
+    )
+
+
+def _is_runnable(pid: int) -> bool:
+    """A shell that is preempted while it looks for ended children has the state S, but only waits for a core."""
+    try:
+        return Path(f"/proc/{pid}/syscall").read_text().startswith("running")
+    except PermissionError:
+        # Where ptrace is forbidden, the state has to do.
+        return False
