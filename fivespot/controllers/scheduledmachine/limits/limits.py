@@ -6,11 +6,9 @@ A plan that would create or delete a Machine takes a slot, which is counted or g
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator
-from typing import Final
 
 from fivespot.api import Phase, names
 from fivespot.lending.controls import Want
-from fivespot.lending.status import read_instant
 from fivespot.runtime import Clock, Key, Resource, TransportError
 from fivespot.runtime.errors import ServerError, ServerTimeoutError
 from fivespot.runtime.objects import replace
@@ -23,15 +21,13 @@ from ..observe.informers import MachineInformers
 from ..observe.live_lookup import LiveLookup
 from ..observe.record import Record
 from ..observe.snapshot import Snapshot
-from ..observe.sources import settled_since
 from ..settings import MachineSettings
 from .creation_gate import CreationGate
 from .creations import await_restore, next_attempt
 from .deletion_limiter import DeletionLimiter
+from .recent_deletions import recent_deletions
 from .refusals import with_refusal
 from .restrictions import Restrictions
-
-_MINUTE: Final = 60.0
 
 
 class MachineLimits:
@@ -134,15 +130,12 @@ class MachineLimits:
             self._activations.release(key)
 
     def _recent_deletion_times(self, now: float) -> Iterator[float]:
-        """Yield the times of deletions in the last minute, from Machines and statuses, on the loop's clock."""
+        """Yield the times of deletions in the last minute, on the loop's clock."""
         wall = self._clock.now()
-        machines = self._informers.machines
-        traces = [obj.head.deletion_timestamp for obj in machines.list()] if machines is not None else []
-        traces += [settled_since(obj) for obj in self._informers.scheduled_machines.list()]
-        for text in traces:
-            at = read_instant(text)
-            if at is not None and 0 <= (wall - at).total_seconds() < _MINUTE:
-                yield now - (wall - at).total_seconds()
+        informer = self._informers.machines
+        machines = informer.list() if informer is not None else []
+        for at in recent_deletions(machines, self._informers.scheduled_machines.list(), wall):
+            yield now - (wall - at).total_seconds()
 
 
 def _creates(plan: Plan) -> bool:

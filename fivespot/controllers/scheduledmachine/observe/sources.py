@@ -8,7 +8,7 @@ from typing import Final
 
 import msgspec
 
-from fivespot.api import Phase, names
+from fivespot.api import names
 from fivespot.controllers.large_objects import with_status_only
 from fivespot.runtime import Change, ChangeType, GroupKind, Head, Informer, Object, Projection
 from fivespot.runtime.errors import ProtocolError
@@ -166,23 +166,6 @@ def _reported_already(change: Change) -> bool:
     return change.writer == CONTROLLER and change.type is not ChangeType.DELETED
 
 
-class _Since(msgspec.Struct, gc=False, rename="camel"):
-    type: str = ""
-    last_transition_time: str = ""
-
-
-class _SettledStatus(msgspec.Struct, gc=False):
-    phase: str = ""
-    conditions: list[_Since] = msgspec.field(default_factory=list)
-
-
-class _Settled(msgspec.Struct, gc=False):
-    status: _SettledStatus | None = None
-
-
-_settled_decoder = msgspec.json.Decoder(_Settled)
-
-
 class _Status(msgspec.Struct, gc=False):
     phase: str = ""
 
@@ -198,17 +181,6 @@ def phase_of(obj: Object) -> str:
     """Return the phase that a ScheduledMachine reports, Pending before its first report."""
     status = with_status_only(obj).decode_as(_phase_decoder).status
     return (status.phase if status is not None else "") or "Pending"
-
-
-def settled_since(obj: Object) -> str | None:
-    """Return the time from which a ScheduledMachine has been down on purpose, by its status; None where it is not."""
-    try:
-        status = with_status_only(obj).decode_as(_settled_decoder).status
-    except ProtocolError:
-        return None
-    if status is None or status.phase not in (Phase.INACTIVE, Phase.DISABLED):
-        return None
-    return next((entry.last_transition_time for entry in status.conditions if entry.type == "Ready"), None)
 
 
 def _meta(head: Head) -> tuple[object, ...]:

@@ -41,6 +41,15 @@ def cached(status=None, **metadata):
     return Object(json.dumps({"status": status or {}}).encode(), replace(machine().head, **metadata))
 
 
+def with_history(ago, status=(), **history):
+    return cached(dict(status, history={"since": at(seconds=3600), "updated": at(seconds=ago), **history}))
+
+
+def shutting_down(ago):
+    period = {"wanted": at(seconds=3600), "unwanted": at(seconds=ago)}
+    return with_history(ago, {"machineRef": {"uid": machine().head.uid}}, current=period)
+
+
 def plan_within(limits, s):
     return limits.enforce(Record(), s, decide(s))
 
@@ -70,9 +79,18 @@ def neighbour_waits(limits, s):
 
 @pytest.mark.parametrize(("ago", "wait"), [(-1, None), (0, 60), (59, 1), (60, None)])
 def test_a_new_leader_counts_the_deletions_of_the_last_minute(ago, wait):
-    down = {"phase": "Inactive", "conditions": [{"type": "Ready", "lastTransitionTime": at(seconds=ago)}]}
-    for limits in (leader([cached(), cached(deletion_timestamp=at(seconds=ago))]), leader(None, [cached(down)])):
+    gone = with_history(ago, periods=f"{at(seconds=ago + 900)} 60 890 900\n")
+    for limits in (
+        leader([cached(), cached(deletion_timestamp=at(seconds=ago))]),
+        leader(None, [gone]),
+        leader([], [shutting_down(ago)]),
+    ):
         assert plan_within(limits, GOING).next_cleanup == (wait and NOW + timedelta(seconds=wait))
+
+
+def test_a_new_leader_counts_neither_a_grace_period_nor_a_window_without_a_machine():
+    never_created = with_history(5, periods=f"{at(seconds=905)} - 900 900\n")
+    assert plan_within(leader([cached()], [shutting_down(5), never_created]), GOING).steps
 
 
 @pytest.mark.parametrize(("ago", "counted"), [(-1, False), (0, True), (3599, True), (3600, False)])

@@ -12,7 +12,7 @@ from fivespot.controllers.scheduledmachine import MachineSettings
 from fivespot.controllers.scheduledmachine.settings import ActivationLimits
 from fivespot.testing.cluster import EmbeddedCluster
 from fivespot.testing.faults import Fail, Fault, Latency, Refuse, Reset, Rule
-from simulation.fleet import add_machine, counts
+from simulation.fleet import MACHINES, add_machine, counts
 from support.rig import OfManager, Rig, one_machine
 
 
@@ -60,6 +60,28 @@ async def test_the_next_leader_counts_the_deletion_of_the_last_one(fivespot_clus
             await asyncio.sleep(45)
             assert not deletions.sent
             await asyncio.sleep(45)
+            assert len(deletions.sent) == 1
+
+
+@pytest.mark.contract("B8.6")
+@pytest.mark.parametrize(("outage", "wait"), [(20, 40), (300, 0)])
+async def test_the_next_leader_counts_a_machine_that_went_while_no_manager_ran(fivespot_cluster, outage, wait):
+    settings = {"max_deletions_per_minute": 1}
+    async with one_machine(fivespot_cluster, settings=settings, gracefulShutdownTimeout="0s") as rig:
+        await add_two(rig)
+        fivespot_cluster.faults.add(Rule(Latency(10), verb="delete", resource="simulatedmachines", times=1))
+        rig.active(False)
+        await asyncio.sleep(1)
+        await rig.running.kill()
+        assert len(await fivespot_cluster.client.list(MACHINES)) == 3
+        await asyncio.sleep(outage - 1)
+        assert len(await fivespot_cluster.client.list(MACHINES)) == 2
+        deletions = rig.watch("delete", "machines")
+        async with rig.manager(machine_settings=MachineSettings(**settings)):
+            if wait:
+                await asyncio.sleep(wait - 5)
+                assert not deletions.sent
+            await asyncio.sleep(10)
             assert len(deletions.sent) == 1
 
 
