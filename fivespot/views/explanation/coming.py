@@ -59,7 +59,7 @@ def coming(evaluated: Evaluated, forecast: MachineForecast) -> list[Next]:
     if snapshot.own_pause is not None and snapshot.own_pause.until is not None:
         events.append(Next(snapshot.own_pause.until, "the hold ends", minor=True))
     if not forecast.decision_at(snapshot.now).freezes:
-        events += _timer_events(evaluated)
+        events += _timer_events(evaluated, forecast)
         if plan.want.by_schedule:
             events += _schedule_events(evaluated, forecast)
 
@@ -71,12 +71,15 @@ def coming(evaluated: Evaluated, forecast: MachineForecast) -> list[Next]:
     return sorted([*events, *dated], key=lambda event: event.at or snapshot.now) if dated else events
 
 
-def _timer_events(evaluated: Evaluated) -> Iterator[Next]:
+def _timer_events(evaluated: Evaluated, forecast: MachineForecast) -> Iterator[Next]:
     snapshot, plan = evaluated.snapshot, evaluated.plan
     if plan.reason == Reason.DELETION_RATE_LIMITED:
         yield Next(plan.next_cleanup, "the rate limit on deletions allows this one to begin")
     elif plan.next_cleanup is not None:
-        yield Next(plan.next_cleanup, "the grace period ends, and the drain begins")
+        if forecast.decision_at(plan.next_cleanup).want is Want.ACTIVE:
+            yield Next(plan.next_cleanup, "the drain begins only if the server is still not wanted")
+        else:
+            yield Next(plan.next_cleanup, "the grace period ends, and the drain begins")
     elif snapshot.creation_delay is not None:
         yield Next(None, "it is lent as soon as the administrator's limits allow it")
     elif plan.reason == "ReplacementDelayed" and plan.wake is not None:
