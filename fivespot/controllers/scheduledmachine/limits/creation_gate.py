@@ -16,7 +16,7 @@ from fivespot.runtime.objects import rfc3339
 from ..observe.informers import MachineInformers
 from ..observe.instants import whole_second
 from ..observe.snapshot import CreationDelay
-from ..observe.stored_status import stored_status_of
+from ..observe.stored_status import readable_statuses
 from ..settings import ActivationLimits
 from .activation_limiter import ActivationLimiter, Exceeded
 
@@ -77,8 +77,8 @@ class CreationGate:
             if _of_a_scheduled_machine(obj.head)
         }
         seen |= {
-            (obj.key, str(stored_status_of(obj).raw.get("lastScheduledTime")))
-            for obj in self._informers.scheduled_machines.list()
+            (key, str(status.raw.get("lastScheduledTime")))
+            for key, status in readable_statuses(self._informers.scheduled_machines.list())
         }
         for key, text in seen:
             at = read_instant(text)

@@ -6,7 +6,8 @@ Parsing is lenient: invalid fields count as absent. The status may come from an 
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Iterable, Iterator, Mapping
+from contextlib import suppress
 from datetime import datetime, timedelta
 from typing import Any, TypedDict
 
@@ -23,7 +24,8 @@ from fivespot.lending.deadline import Remembered
 from fivespot.lending.host import NO_EVIDENCE, Host
 from fivespot.lending.host_status import read_host, read_unconfirmed
 from fivespot.lending.status import RefusedRequest, read_instant, read_refusal
-from fivespot.runtime import Condition, GroupKind, Head, Object, find_condition
+from fivespot.runtime import Condition, GroupKind, Head, Key, Object, find_condition
+from fivespot.runtime.errors import ProtocolError
 from fivespot.runtime.objects import group_of
 
 
@@ -213,6 +215,13 @@ _status_decoder: msgspec.json.Decoder[Mapping[str, Any]] = msgspec.json.Decoder(
 def stored_status_of(obj: Object) -> StoredStatus:
     """Read ``status`` of a ScheduledMachine, and decode nothing else of it."""
     return read_stored_status(with_status_only(obj).decode_as(_status_decoder, truncate=True))
+
+
+def readable_statuses(objects: Iterable[Object]) -> Iterator[tuple[Key, StoredStatus]]:
+    """Yield the status of each ScheduledMachine. One that cannot be decoded is left out, so that it stops no other."""
+    for obj in objects:
+        with suppress(ProtocolError):
+            yield obj.key, stored_status_of(obj)
 
 
 def read_stored_status(body: Mapping[str, Any]) -> StoredStatus:

@@ -80,12 +80,25 @@ def neighbour_waits(limits, s):
 @pytest.mark.parametrize(("ago", "wait"), [(-1, None), (0, 60), (59, 1), (60, None)])
 def test_a_new_leader_counts_the_deletions_of_the_last_minute(ago, wait):
     gone = with_history(ago, periods=f"{at(seconds=ago + 900)} 60 890 900\n")
+    created = {"lastScheduledTime": at(seconds=ago + 900)}
+    never_ready = with_history(ago, created, periods=f"{at(seconds=ago + 900)} - 900 900\n")
     for limits in (
         leader([cached(), cached(deletion_timestamp=at(seconds=ago))]),
         leader(None, [gone]),
+        leader([], [never_ready]),
         leader([], [shutting_down(ago)]),
     ):
         assert plan_within(limits, GOING).next_cleanup == (wait and NOW + timedelta(seconds=wait))
+
+
+def test_a_new_leader_does_not_count_a_machine_that_the_kill_switch_removed():
+    killed = with_history(5, {"phase": "Terminated"}, periods=f"{at(seconds=905)} 60 890 900\n")
+    assert plan_within(leader([], [killed]), GOING).steps
+
+
+def test_a_status_that_cannot_be_decoded_does_not_stop_a_new_leader():
+    damaged = Object(b'{"status": {"history": 1e999}}', machine().head)
+    assert not plan_within(leader([], [damaged, shutting_down(5)], per_machine=1), GOING).steps
 
 
 def test_a_new_leader_counts_neither_a_grace_period_nor_a_window_without_a_machine():
