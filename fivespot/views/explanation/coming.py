@@ -77,7 +77,7 @@ def _timer_events(evaluated: Evaluated, forecast: MachineForecast) -> Iterator[N
         yield Next(plan.next_cleanup, "the rate limit on deletions allows this one to begin")
     elif plan.next_cleanup is not None:
         if forecast.decision_at(plan.next_cleanup).want is Want.ACTIVE:
-            yield Next(plan.next_cleanup, "the drain begins only if the server is still not wanted")
+            yield Next(plan.next_cleanup, "the grace period would end, but no drain is expected")
         else:
             yield Next(plan.next_cleanup, "the grace period ends, and the drain begins")
     elif snapshot.creation_delay is not None:

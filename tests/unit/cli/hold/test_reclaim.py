@@ -107,9 +107,9 @@ def test_a_reclaim_that_ends_within_the_grace_period_says_that_nothing_goes(rig:
     [result] = rig.json("reclaim web --for 1m --dry-run")
     end, drain = result["next"]
     assert "stays lent" in end["what"]
-    assert "only if" in drain["what"]
+    assert "no drain" in drain["what"]
     [longer] = rig.json("reclaim web --for 1h --dry-run")
-    assert "only if" not in longer["next"][0]["what"]
+    assert "no drain" not in longer["next"][0]["what"]
     assert result["reclaim"]["until"] == end["at"] < drain["at"]
     assert stored(rig) is None
 
