@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import json
 import re
-from dataclasses import replace
 from typing import Any, Final
 
 from support.targets import CONTENT, DEFINITIONS
@@ -58,10 +57,6 @@ def _known_of_json_patch(embedded: Entry, real: Entry) -> str:
         return "a JSON patch that tests a string which it escapes differently than Go does"
     if real.status == NO_ANSWER and any(map(_NULL_IN_LIST.search, tested)):
         return "a JSON patch that tests a list with `null` in it, on which kube-apiserver panics"
-    if "from" in real.call.body[0]:
-        warnings = [each for each in real.warnings if each in embedded.warnings or "unknown field" not in each]
-        if not difference(embedded, replace(real, warnings=warnings)):
-            return "a JSON patch that copies or moves a value just after it changed"
     return ""
 
 

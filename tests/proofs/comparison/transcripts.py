@@ -51,6 +51,8 @@ def _sequence(target: Target, kind: RandomKind, namespace: str) -> list[Entry]:
     versions: dict[str, str] = {}
     for call in kind.sequence(namespace, _LENGTH):
         name = call.path.removesuffix("/status").rpartition("/")[2]
+        if call.method == "PATCH" and not target.embedded:
+            _await_watch_cache(target, f"{collection}/{name}")
         entries.append(_send(target, call, versions.get(name, "1"), token))
         metadata = entries[-1].body.get("metadata", {})
         token = metadata.get("continue") or token
@@ -64,6 +66,15 @@ def _sequence(target: Target, kind: RandomKind, namespace: str) -> list[Entry]:
     for name in versions:
         target.patch(f"{collection}/{name}", {"metadata": {"finalizers": None}})
     return [*entries, Entry(Call("WATCH", collection), watch.status, [], events)]
+
+
+def _await_watch_cache(target: Target, path: str) -> None:
+    """kube-apiserver tries a patch on its cached object first, and keeps those warnings even if that was stale."""
+
+    def version(**query: str) -> str | None:
+        return target.get(path, query=query).body["metadata"].get("resourceVersion")
+
+    target.eventually(lambda: version(resourceVersion="0") == version())
 
 
 def _send(target: Target, call: Call, version: str = "", token: str = "") -> Entry:
