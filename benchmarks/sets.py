@@ -16,6 +16,7 @@ from contextlib import contextmanager
 from datetime import UTC, datetime, timedelta
 from mailbox import Maildir
 from pathlib import Path
+from statistics import mean
 
 from aiosmtpd.controller import Controller
 from aiosmtpd.handlers import Mailbox
@@ -35,6 +36,7 @@ from ._process import WAIT_TIMEOUT, cpu_seconds, memory, wait_idle
 from ._report import Row, parser, positive, progress, report
 
 _MAX_GROWTH = 12
+_SMALL_RUNS_PER_SIDE = 2
 _OPERATORS = "operators@example.com"
 _NAME = "lab"
 """Of the namespace, the set and its schedule."""
@@ -188,8 +190,11 @@ def main() -> None:
     options = parser("sets", __doc__)
     options.add_argument("--hosts", type=positive, default=200, help="the smaller size; default: %(default)s")
     given = options.parse_args()
-    small = measure(given.hosts)
+    # A shared machine's speed drifts. The long run averages that out, so the short runs have to span the same time.
+    before = [measure(given.hosts) for _ in range(_SMALL_RUNS_PER_SIDE)]
     large = measure(10 * given.hosts)
+    after = [measure(given.hosts) for _ in range(_SMALL_RUNS_PER_SIDE)]
+    small = {name: mean(run[name] for run in before + after) for name in large}
     rows: list[Row] = [
         {
             "what": name,
