@@ -3,14 +3,15 @@
 import json
 from pathlib import Path
 
-_RECORDS = Path(__file__).parents[1] / "releases"
-GUARDED_RELEASES = sorted(path.parent.name for path in _RECORDS.glob("*/guarded.json"))
-PREPARING_RELEASES = sorted(path.parent.name for path in _RECORDS.glob("*/preparation.json"))
+from compat import RECORDS, RELEASES
+
+GUARDED_RELEASES = [release for release in RELEASES if (RECORDS / release / "guarded.json").exists()]
+PREPARING_RELEASES = [release for release in RELEASES if (RECORDS / release / "preparation.json").exists()]
 
 
 def guard_files(release):
     """Return the text of the files of a release's guard by their names."""
-    objects = json.loads((_RECORDS / release / "guarded.json").read_text())
+    objects = json.loads((RECORDS / release / "guarded.json").read_text())
     return {
         Path(file["path"]).name: file["content"] for file in objects["K0sWorkerConfig stored/lent"]["spec"]["files"]
     }
@@ -18,4 +19,4 @@ def guard_files(release):
 
 def preparation_script(release):
     """Return the text of a release's ``prepare-server``."""
-    return json.loads((_RECORDS / release / "preparation.json").read_text())["prepare-server"]
+    return json.loads((RECORDS / release / "preparation.json").read_text())["prepare-server"]

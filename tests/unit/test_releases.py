@@ -92,7 +92,7 @@ def test_every_release_in_the_changelog_is_recorded_and_work_in_progress_has_a_h
         assert ours > last, "raise the version"
     else:
         assert top == __version__
-    assert {top, *older} - {"Unreleased"} == set(RELEASES), "run ./dev record"
+    assert [each for each in (top, *older) if each != "Unreleased"] == RELEASES[::-1], "run ./dev record"
 
 
 @pytest.mark.parametrize("part", PARTS)

@@ -12,7 +12,10 @@ Json = dict[str, Any]
 
 REPOSITORY: Final = Path(__file__).resolve().parents[2]
 RECORDS: Final = REPOSITORY / "tests" / "releases"
-RELEASES: Final = sorted(folder.name for folder in RECORDS.glob("[0-9]*"))
+RELEASES: Final = sorted(
+    (folder.name for folder in RECORDS.glob("[0-9]*")), key=lambda release: [*map(int, release.split("."))]
+)
+"""The recorded releases, oldest first. As text, 0.10.0 would come before 0.2.0."""
 
 
 def read_record(release: str, name: str) -> Json:
