@@ -7,6 +7,8 @@ import errno
 import io
 import mmap
 import re
+import stat
+import threading
 from contextlib import nullcontext
 from pathlib import Path
 from typing import Final
@@ -22,6 +24,10 @@ _SMALL: Final = 1 << 20
 _REPORT_BYTES: Final = 32 << 20
 _SAMPLE: Final = 4096
 _CONTROL: Final = re.compile(rb"[\x00-\x08\x0e-\x1a\x1c-\x1f\x7f]")
+
+_piped: Final[dict[tuple[Path, int], bytes | OSError]] = {}
+"""What each pipe gave, by its path without links and its inode. That belongs to the process, as the pipe does."""
+_piped_lock: Final = threading.Lock()
 
 
 def read_limited(source: Path | io.BufferedIOBase, *, most_bytes: int = MAX_BYTES, text: bool = True) -> bytes:
@@ -44,6 +50,30 @@ def read_limited(source: Path | io.BufferedIOBase, *, most_bytes: int = MAX_BYTE
     if text:
         refuse_binary(raw, name)
     return raw
+
+
+def read_repeatably(path: Path) -> bytes:
+    """Read as :func:`read_limited` does, but answer for a pipe or a terminal with what it gave the first time.
+
+    A second read would find it empty, or wait for a writer that never comes. Blocking.
+
+    :raises OSError: it cannot be read or is refused; ``strerror`` says why.
+    """
+    status = path.stat()
+    if not (stat.S_ISFIFO(status.st_mode) or stat.S_ISCHR(status.st_mode)):
+        return read_limited(path)
+    key = (path.resolve(), status.st_ino)
+    with _piped_lock:
+        if key not in _piped:
+            try:
+                _piped[key] = read_limited(path)
+            except OSError as error:
+                # The rest of a refused pipe must not pass for the whole. The traceback would keep what was read.
+                _piped[key] = OSError(error.errno, error.strerror, error.filename)
+        given = _piped[key]
+    if isinstance(given, OSError):
+        raise given
+    return given
 
 
 def memory_for_report() -> mmap.mmap:

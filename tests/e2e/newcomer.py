@@ -11,6 +11,7 @@ import yaml
 
 from e2e.real_hosts import logs_kept, until
 from harness import FLEET_ACCOUNT, MANIFESTS, SYSTEM_NAMESPACE, ManagerProcess
+from support.control_plane_node import ControlPlaneNode
 from support.doc_pages import Walkthrough, read_page
 from support.guide import CONNECT, LAB, LEND, changed
 from support.transcript import DOCS, shell, shell_environment
@@ -44,6 +45,8 @@ class Newcomer:
     def __init__(self, cluster, home):
         self.cluster, self.api, self.home, self.host = cluster, cluster.plane.api, home, cluster.hosts[0]
         self.environment = shell_environment(home, cluster.plane.binaries.kubectl, cluster.admin_conf)
+        self.control_plane_node = ControlPlaneNode(home / "control-plane-node")
+        self.environment["PATH"] = self.control_plane_node.with_ssh(self.environment["PATH"])
         shutil.copy(cluster.ssh_key, home / "lab-key")
         (home / "manifests").symlink_to(MANIFESTS)
         (home / NETWORK_CHECK).parent.mkdir()
@@ -84,8 +87,8 @@ class Newcomer:
             Walkthrough(files, [own]).run(self.home, environment or self.environment, 750)
 
     def make_certificate(self):
-        """Write the file as kubeadm does when it guesses the wrong address."""
-        file = self.cluster.plane.user_kubeconfig(self.home / "cluster-api.conf", SMALL_USER)
+        """Have kubeadm print a new certificate, with a wrong guess of the address."""
+        file = self.cluster.plane.user_kubeconfig(self.control_plane_node.kubeconfig, SMALL_USER)
         kubeconfig = yaml.safe_load(file.read_text())
         kubeconfig["clusters"][0]["cluster"]["server"] = "https://127.0.0.1:0"
         file.write_text(yaml.safe_dump(kubeconfig))
@@ -95,6 +98,14 @@ class Newcomer:
 
     def connect(self):
         self.follow("4.", CONNECT)
+        self.wait_until_connected()
+
+    def connect_without_kubeadm(self):
+        """Put the commands of other-distributions.md in place of the one with ssh."""
+        shared, _ssh, wait = read_page(CONNECT, "4.").steps
+        file = shutil.copy(self.control_plane_node.kubeconfig, self.home / "cluster-api.conf")
+        Walkthrough({}, [shared, *read_page(RECIPE, "1.").steps, wait]).run(self.home, self.environment, 750)
+        assert not file.exists()
         self.wait_until_connected()
 
     def apply_lab(self, lab=LAB, *, doctor=True):

@@ -13,7 +13,7 @@ pytestmark = [pytest.mark.server, pytest.mark.slow, pytest.mark.long, pytest.mar
 def test_a_server_that_was_joined_by_hand_is_lent_twice_and_keeps_no_container(tmp_path):
     with newcomer(tmp_path) as user:
         host = user.host
-        user.connect()
+        user.connect_without_kubeadm()
         user.cluster.join_by_hand(host)
         user.follow_other_distributions()
         user.api.create(stubborn_pods())

@@ -118,7 +118,7 @@ def assert_no_findings(user):
 def test_each_mistake_is_named_by_day_and_its_remedy_cures_it(tmp_path):
     with newcomer(tmp_path) as user:
         user.run("kubectl apply -f manifests/users/cluster-api.yaml")
-        shutil.copy(tmp_path / "cluster-api.conf", tmp_path / "CLUSTER_API_CONF")
+        shutil.copy(user.control_plane_node.kubeconfig, tmp_path / "CLUSTER_API_CONF")
         shutil.copy(user.cluster.plane.ca_file, tmp_path / "CA_FILE")
         user.run("kubectl create namespace k0smotron")
         user.run(

@@ -2,6 +2,7 @@
 
 Blocks of Python and YAML whose first line is a comment with a file's name are files. Blocks of ``sh`` are run, and
 have to succeed. Blocks of ``console`` are commands after ``$`` with what they print; ``...`` in it stands for anything.
+A command goes on in the next line after a backslash.
 A block below a line ``<!-- not run: WHY -->`` or ``<!-- run by: OTHER TEST -->`` is left out.
 """
 
@@ -124,7 +125,7 @@ def _line_above(fence: re.Match[str]) -> str:
 
 def _commands(body: str) -> Iterator[tuple[str, str]]:
     for part in re.split(r"^\$ ", body, flags=re.MULTILINE)[1:]:
-        command, _, printed = part.partition("\n")
+        command, printed = re.split(r"(?<!\\)\n", part, maxsplit=1)
         yield command, printed
 
 

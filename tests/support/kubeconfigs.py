@@ -1,6 +1,10 @@
 """Kubeconfigs as people have them. Nothing connects to their server."""
 
 import base64
+import os
+from collections.abc import Iterator
+from contextlib import contextmanager
+from pathlib import Path
 
 import trustme
 
@@ -27,3 +31,13 @@ def kubeconfig(user=None, **cluster):
         "clusters": [{"name": "lab", "cluster": usual | cluster}],
         "users": [{"name": "admin", "user": user or certificate_user()}, {"name": "other", "user": {"token": "other"}}],
     }
+
+
+@contextmanager
+def piped(text: str) -> Iterator[Path]:
+    """Yield the path of a pipe that holds a short text, as a shell makes one for ``<(...)``."""
+    reading, writing = os.pipe()
+    with os.fdopen(writing, "wb") as pipe:
+        pipe.write(text.encode())
+    with os.fdopen(reading, "rb"):
+        yield Path(f"/dev/fd/{reading}")

@@ -3,6 +3,7 @@
 import os
 import re
 import subprocess
+import termios
 
 import pytest
 import yaml
@@ -10,8 +11,9 @@ from click.testing import CliRunner
 
 from fivespot.cli.main import cli
 from fivespot.lending.child_kinds import add_node_labels, registration_labels
+from support.control_plane_node import ControlPlaneNode
 from support.doc_commands import PAGES
-from support.doc_pages import manifests_of
+from support.doc_pages import manifests_of, read_page
 from support.guide import CONNECT, LAB, LEND, PREPARE, RUN_JOBS, changed, changes_on
 from support.transcript import DOCS
 
@@ -29,8 +31,8 @@ def test_no_page_defines_the_set_again():
     assert "lab" not in names
 
 
-def test_the_first_job_takes_at_most_33_commands():
-    """Commands that are joined in one line count singly, and a pipeline counts once."""
+def test_the_first_job_takes_at_most_30_commands():
+    """A command is what the reader enters at one prompt. The second bound keeps anyone from merely joining lines."""
     text = "".join(page.read_text() for page in (CONNECT, PREPARE, LEND))
     text = text[: text.index("```\n", text.index("$ kubectl logs job/hello")) + 3].replace("\\\n", "")
     lines = [
@@ -39,7 +41,30 @@ def test_the_first_job_takes_at_most_33_commands():
         for line in block.splitlines()
         if language == "sh" or line.startswith("$ ")
     ]
-    assert 20 < sum(len(re.split(r"&&|\|\||;", line)) for line in lines) <= 33
+    assert 20 < len(lines) <= 30
+    assert sum(len(re.split(r"&&|\|\||;", line)) for line in lines) <= 32
+
+
+@pytest.mark.parametrize("page", [CONNECT, DOCS / "guides/operate.md"], ids=lambda page: page.name)
+@pytest.mark.parametrize(("typed", "piped"), [(b"hunter22\n", b"kind: Config\n"), (b"wrong\n", b"")])
+def test_a_password_for_sudo_reaches_neither_the_screen_nor_the_pipe(page, typed, piped, tmp_path):
+    node = ControlPlaneNode(tmp_path, password="hunter22")
+    node.kubeconfig.write_text("kind: Config\n")
+    [script] = [step.script for step in read_page(page).steps if "kubeadm kubeconfig" in step.script]
+    command, path = ["bash", "-c", f"{script.partition('|')[0]} | cat"], {"PATH": node.with_ssh(os.defpath)}
+    keyboard, terminal = os.openpty()
+    with (
+        os.fdopen(keyboard, "r+b", buffering=0) as user,
+        os.fdopen(terminal, "wb", buffering=0) as screen,
+        subprocess.Popen(command, stdin=screen, stdout=subprocess.PIPE, stderr=screen, env=path) as shell,
+    ):
+        prompt = user.read(1000)
+        user.write(typed)
+        assert shell.communicate()[0] == piped
+        screen.write(b"$ ")
+        assert b"password" in prompt
+        assert typed.strip() not in user.read(1000)
+        assert termios.tcgetattr(screen)[3] & termios.ECHO
 
 
 def test_every_reset_and_every_example_that_resets_names_containerds_socket():

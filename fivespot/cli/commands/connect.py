@@ -29,7 +29,8 @@ def _cluster_name(ctx: click.Context, param: click.Parameter, value: str) -> str
     "--workload-kubeconfig",
     type=click.Path(),
     metavar="FILE",
-    help="Kubeconfig of the cluster that the servers join; default your own. Its client certificate is stored.",
+    help="Kubeconfig of the cluster that the servers join, or /dev/stdin to read it from a pipe; default your own. Its "
+    "client certificate is stored.",
 )
 @click.option("--workload-context", metavar="NAME", help="Context of the cluster that the servers join.")
 @click.option(

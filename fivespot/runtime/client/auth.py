@@ -15,7 +15,7 @@ from datetime import datetime, timedelta
 from pathlib import Path
 from typing import Final
 
-from fivespot.runtime._files import read_limited
+from fivespot.runtime._files import read_repeatably
 from fivespot.runtime.clock import Clock, Offload
 from fivespot.runtime.errors import ConfigError
 from fivespot.runtime.telemetry.logs import ClientLogger
@@ -89,7 +89,7 @@ def digest_files(files: Iterable[Path]) -> bytes:
     digest = hashlib.sha256()
     for path in files:
         try:
-            content = read_limited(path)
+            content = read_repeatably(path)
         except OSError:
             content = b"unreadable"
         digest.update(hashlib.sha256(content).digest())

@@ -19,7 +19,7 @@ from urllib.parse import unquote, urlsplit, urlunsplit
 
 import anyio
 
-from fivespot.runtime._files import OUT_OF_MEMORY, read_limited
+from fivespot.runtime._files import OUT_OF_MEMORY, read_limited, read_repeatably
 from fivespot.runtime.clock import DedicatedOffload, Offload
 from fivespot.runtime.errors import ConfigError
 from fivespot.runtime.objects import parse_rfc3339, rfc3339
@@ -238,7 +238,7 @@ def _credentials(user: Mapping[str, Any]) -> dict[str, Any]:
     file = chosen.pop("tokenFile", None)
     if file is not None:
         try:
-            token = read_limited(Path(file)).decode().strip()
+            token = read_repeatably(Path(file)).decode().strip()
         except (OSError, UnicodeDecodeError) as error:
             token = ""
             reason = getattr(error, "strerror", None) or "not UTF-8 text"

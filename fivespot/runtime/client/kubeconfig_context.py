@@ -11,7 +11,7 @@ from typing import Any, Final
 
 import yaml
 
-from fivespot.runtime._files import OUT_OF_MEMORY, memory_for_report, read_limited
+from fivespot.runtime._files import OUT_OF_MEMORY, memory_for_report, read_repeatably
 from fivespot.runtime.errors import ConfigError
 from fivespot.runtime.objects.depth import is_deeper_than
 from fivespot.runtime.objects.yaml_syntax import YamlLoader
@@ -22,6 +22,11 @@ INLINE_FIELDS: Final = {"cluster": ("certificate-authority",), "user": ("client-
 """Fields with a file, which have a ``-data`` twin with the file's content in base64."""
 PATH_FIELDS: Final = {**INLINE_FIELDS, "user": (*INLINE_FIELDS["user"], "tokenFile")}
 _DEEPEST: Final = 100
+_TOP_FIELDS: Final = ("apiVersion", "clusters", "contexts", "current-context", "users")
+_ONLY_KUBECONFIG: Final = (
+    "the command that feeds the pipe has to print a kubeconfig and nothing else, but a login script can add a "
+    "greeting, and ssh -t adds prompts and errors"
+)
 _TEXTS: Final = {
     "cluster": ("server", "certificate-authority", "certificate-authority-data", "tls-server-name", "proxy-url"),
     "user": (
@@ -73,13 +78,38 @@ def _parse(raw: bytes) -> Any:
 
 
 def read_kubeconfig(path: Path) -> dict[str, Any]:
-    """Read one file. Blocking.
+    """Read one file or pipe. Blocking.
 
-    :raises ConfigError: it cannot be read, or is no mapping in YAML or JSON.
+    :raises ConfigError: it cannot be read, or is no mapping in YAML or JSON; a pipe also if it holds anything but a
+        kubeconfig.
     """
     try:
+        is_pipe = path.is_fifo()
+    except OSError:
+        is_pipe = False  # The read says why.
+    return _read_pipe(path) if is_pipe else _read_mapping(path)
+
+
+def _read_pipe(path: Path) -> dict[str, Any]:
+    """Name the command that feeds a pipe as the cause, because the user cannot look at what it has printed."""
+    try:
+        content = _read_mapping(path)
+    except ConfigError as error:
+        if isinstance(error.__cause__, OSError):
+            raise
+        raise ConfigError(f"{error}; {_ONLY_KUBECONFIG}") from error
+    if not content:
+        raise ConfigError(f"kubeconfig {path}: the pipe is empty; the command that feeds it failed or printed nothing")
+    # A message such as "sudo: a password is required" is a valid mapping.
+    if content.keys().isdisjoint(_TOP_FIELDS):
+        raise ConfigError(f"kubeconfig {path}: not a kubeconfig; {_ONLY_KUBECONFIG}")
+    return content
+
+
+def _read_mapping(path: Path) -> dict[str, Any]:
+    try:
         with memory_for_report():
-            content = _parse(read_limited(path))
+            content = _parse(read_repeatably(path))
         json.dumps(content, default=str, skipkeys=True)  # fails for a value that contains an alias of itself
     except OSError as error:
         raise ConfigError(f"kubeconfig {path}: {error.strerror}") from error

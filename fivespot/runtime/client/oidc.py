@@ -66,6 +66,9 @@ def token_expiry(token: str) -> datetime | None:
 
 def _write_back(file: Path, user_name: str, tokens: dict[str, str]) -> None:
     try:
+        if not file.is_file():
+            # For /dev/stdin, the tokens would be left in /dev, and a named pipe would be replaced.
+            raise ConfigError("it is not a regular file")
         content = read_kubeconfig(file)
         for entry in content["users"]:
             if entry["name"] == user_name:

@@ -2,6 +2,7 @@
 
 import base64
 import json
+from pathlib import Path
 
 import pytest
 import trustme
@@ -9,9 +10,10 @@ import yaml
 
 from fivespot.cli.cluster import flags
 from fivespot.runtime import ConfigError, TransportError
+from fivespot.runtime.client.kubeconfig_context import select_context
 from fivespot.runtime.resources import CONFIG_MAPS, SECRETS
 from fivespot.testing.clusterapi import SIMULATED_REMOTE, install_definitions
-from support.kubeconfigs import AUTHORITY, certificate_user, encoded, kubeconfig
+from support.kubeconfigs import AUTHORITY, certificate_user, encoded, kubeconfig, piped
 
 
 @pytest.fixture(autouse=True)
@@ -139,3 +141,25 @@ def test_the_certificate_of_another_user_is_replaced_only_by_one_that_is_named(r
     assert "revocable" in rig.refusal("connect lab")
     assert "Cluster" in printed(rig, "--only cluster")
     assert "lab-kubeconfig" in printed(rig, f"--workload-kubeconfig {tmp_path / 'config'}")
+
+
+@pytest.mark.parametrize(
+    "options", [["--workload-kubeconfig"], ["--kubeconfig"], ["--kubeconfig", "--workload-kubeconfig"]]
+)
+def test_a_kubeconfig_may_come_from_a_pipe(rig, monkeypatch, options):
+    user, reach = certificate_user(), flags.connect
+
+    async def connect(*, kubeconfig, **others):
+        if kubeconfig:  # Each real connection reads it too.
+            select_context([Path(kubeconfig)], None)
+        return await reach(**others)
+
+    monkeypatch.setattr(flags, "connect", connect)
+    with piped(json.dumps(kubeconfig(user))) as pipe:
+        objects = printed(rig, " ".join(f"{flag} {pipe}" for flag in options))
+    assert stored_kubeconfig(objects)["users"][0]["user"] == user
+
+
+def test_an_empty_pipe_is_refused_and_not_replaced_by_the_users_own_certificate(rig):
+    with piped("") as pipe:
+        assert "empty" in rig.refusal(f"connect lab --workload-kubeconfig {pipe}")

@@ -29,6 +29,7 @@ from structlog.testing import capture_logs
 from fivespot.runtime import Key
 from fivespot.runtime.blocking_calls import install_executor
 from fivespot.runtime.client import Connection, connect, kubeconfig
+from fivespot.runtime.client.auth import digest_files
 from fivespot.runtime.client.connection import _incluster_server, select_source
 from fivespot.runtime.client.exec_plugin import _is_interactive
 from fivespot.runtime.clock import SystemClock, ThreadOffload
@@ -37,6 +38,7 @@ from fivespot.runtime.thread_pool import Caller, ThreadBound, current_caller
 from harness.wait import eventually_async
 from support.busy_machine import HANG_SECONDS
 from support.faulty_servers import Exchange, FixedRandom, WireServer, serving
+from support.kubeconfigs import piped
 
 NOW = datetime(2026, 1, 5, 12, tzinfo=UTC)
 ENVIRONMENT = (
@@ -1151,3 +1153,86 @@ def test_a_ca_file_is_not_silently_ignored_when_verification_is_off(tmp_path: Pa
     path = write(tmp_path / "k", config("https://x", None, **CA, **{"insecure-skip-tls-verify": True}))
     with pytest.raises(ConfigError, match="only one is allowed"):
         load_kubeconfig(NOW, paths=[path])
+
+
+# -- pipes -----------------------------------------------------------------------------------------------------------
+
+
+def fed_once(path: Path, content: Any) -> Path:
+    """Make a named pipe with a single writer. A second reader would wait for ever."""
+    os.mkfifo(path)
+    threading.Thread(target=write, args=(path, content), daemon=True).start()
+    return path
+
+
+@pytest.mark.parametrize("named", [False, True])
+async def test_a_pipe_serves_every_connection_and_never_counts_as_changed(tmp_path: Path, pki: Pki, named) -> None:
+    async with serving(accept, pki.server()) as wire:
+        content = config(wire.url, {"token": "piped"}, **{"certificate-authority-data": pki.ca_data})
+        with piped(yaml.safe_dump(content)) as unnamed:
+            path = fed_once(tmp_path / "k", content) if named else unnamed
+            for _ in range(2):
+                async with asked(wire, path) as seen:
+                    assert seen.headers["authorization"] == "Bearer piped"
+            access = await kubeconfig.load_kubeconfig(NOW, paths=[path])
+            assert digest_files(access.files) == access.files_digest
+
+
+def test_a_later_pipe_of_the_same_name_is_not_taken_for_the_earlier_one() -> None:
+    for server in ("http://one.invalid", "http://two.invalid"):
+        with piped(json.dumps(config(server))) as path:
+            assert load_kubeconfig(NOW, paths=[path]).server == server
+
+
+def test_a_token_file_may_be_a_pipe(tmp_path: Path) -> None:
+    with piped("piped\n") as token:
+        path = write(tmp_path / "k", config("https://x", {"tokenFile": str(token)}))
+        assert load_kubeconfig(NOW, paths=[path]).authorization == "Bearer piped"
+
+
+@pytest.mark.parametrize(
+    ("text", "cause"),
+    [
+        ("", "empty"),
+        ("\r\n", "empty"),
+        ("sudo: a password is required\r\n", "ssh -t"),
+        ("Welcome to control-1\nKUBECONFIG", "greeting"),
+        ("W0102 version.go:104] could not fetch a version: timeout: x\r\nKUBECONFIG", "ssh -t"),
+    ],
+)
+def test_a_pipe_without_a_kubeconfig_is_blamed_on_its_command_each_time(text: str, cause: str) -> None:
+    with piped(text.replace("KUBECONFIG", yaml.safe_dump(config("https://x", {"token": "hunter22"})))) as path:
+        for context in (None, "here"):
+            with pytest.raises(ConfigError, match=cause) as refused:
+                load_kubeconfig(NOW, paths=[path], context=context)
+            assert str(path) in str(refused.value)
+            assert "hunter22" not in str(refused.value)
+
+
+def test_the_line_ends_of_a_terminal_do_no_harm() -> None:
+    with piped(yaml.safe_dump(config("http://x")).replace("\n", "\r\n")) as path:
+        assert load_kubeconfig(NOW, paths=[path]).server == "http://x"
+
+
+def test_the_null_device_stays_an_empty_kubeconfig(tmp_path: Path) -> None:
+    assert (
+        load_kubeconfig(NOW, paths=[Path(os.devnull), write(tmp_path / "k", config("http://x"))]).server == "http://x"
+    )
+
+
+def test_a_refused_pipe_is_refused_again_for_the_same_reason(tmp_path: Path) -> None:
+    path = fed_once(tmp_path / "k", "\x01" * (2 << 20))
+    for _ in range(2):
+        with pytest.raises(ConfigError, match="binary"):
+            load_kubeconfig(NOW, paths=[path])
+
+
+async def test_renewed_oidc_tokens_are_not_written_to_a_pipe_or_beside_it(tmp_path: Path, pki: Pki) -> None:
+    async def issuer(exchange: Exchange) -> None:
+        await exchange.answer(200, json.dumps({"token_endpoint": f"{idp.url}/token", "id_token": "new"}).encode())
+
+    async with serving(accept, pki.server()) as wire, serving(issuer, pki.server()) as idp:
+        path = fed_once(tmp_path / "k", config(wire.url, oidc_user(idp.url, pki), **CA))
+        async with asked(wire, path) as seen:
+            assert seen.headers["authorization"] == "Bearer new"
+    assert await asyncio.to_thread(lambda: [each.is_fifo() for each in tmp_path.glob("k*")]) == [True]
