@@ -21,7 +21,7 @@ from testhosts.programs import IMAGE
 from testhosts.volume import ON_HOSTS
 
 RECIPE = DOCS / "guides/other-distributions.md"
-NETWORK_CHECK = "examples/network-check.yaml"
+EXAMPLES = ("examples/hello.yaml", "examples/network-check.yaml")
 NAMESPACE = "lending"
 INDENT = "\n" + 14 * " "
 KUBELET_FLAGS = f"{INDENT}kubeletExtraArgs:"
@@ -49,8 +49,9 @@ class Newcomer:
         self.environment["PATH"] = self.control_plane_node.with_ssh(self.environment["PATH"])
         shutil.copy(cluster.ssh_key, home / "lab-key")
         (home / "manifests").symlink_to(MANIFESTS)
-        (home / NETWORK_CHECK).parent.mkdir()
-        (home / NETWORK_CHECK).write_text((MANIFESTS.parent / NETWORK_CHECK).read_text().replace("busybox:1.37", IMAGE))
+        (home / "examples").mkdir()
+        for example in EXAMPLES:
+            (home / example).write_text((MANIFESTS.parent / example).read_text().replace("busybox:1.37", IMAGE))
         self.make_certificate()
         self.lab = home / "lab.yaml"
         self.name = self.host.name

@@ -26,5 +26,5 @@ def test_a_server_that_was_joined_by_hand_is_lent_twice_and_keeps_no_container(t
             assert_only_evicted(user, "hello", at_least=night)
             assert user.nodes() == {}
             assert list_processes(host).of_cluster == []
-            user.run("fivespot override clear tbss/nights; kubectl delete -f hello.yaml --cascade=foreground")
+            user.run("fivespot override clear tbss/nights; kubectl delete -f examples/hello.yaml --cascade=foreground")
             user.wait_until_closed()

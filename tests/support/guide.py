@@ -6,7 +6,6 @@ A change is a block of ``text`` whose first line says where it goes, as in ``# l
 import re
 from itertools import takewhile
 
-from .doc_pages import read_page
 from .transcript import DOCS
 
 CONNECT = DOCS / "guides/existing-cluster.md"
@@ -14,7 +13,7 @@ PREPARE = DOCS / "guides/prepare-a-server.md"
 LEND = DOCS / "guides/lend-a-server.md"
 RUN_JOBS = DOCS / "guides/run-jobs.md"
 LAB = (DOCS.parent / "manifests/examples/lab.yaml").read_text()
-HELLO = read_page(LEND).files["hello.yaml"]
+HELLO = (DOCS.parent / "examples/hello.yaml").read_text()
 
 _CHANGE = re.compile(r"^```text\n( *# (\S+), (above|below|in place of) (\S+)\n.*?)^```$", re.MULTILINE | re.DOTALL)
 

@@ -14,7 +14,7 @@ from fivespot.lending.child_kinds import add_node_labels, registration_labels
 from support.control_plane_node import ControlPlaneNode
 from support.doc_commands import PAGES
 from support.doc_pages import manifests_of, read_page
-from support.guide import CONNECT, LAB, LEND, PREPARE, RUN_JOBS, changed, changes_on
+from support.guide import CONNECT, HELLO, LAB, LEND, PREPARE, RUN_JOBS, changed, changes_on
 from support.transcript import DOCS
 
 BRANCHES = [page for page in PAGES if changes_on(page, "lab.yaml")]
@@ -86,13 +86,9 @@ def test_a_change_outlasts_the_spreadsheet_and_the_jobs_still_fit(page, tmp_path
     template = template_of(lab.read_text())
     assert template == template_of(changed(LAB, page))
     assert template["handback"]["announce"]
-    pods = [
-        obj["spec"]["template"]["spec"]
-        for each in (LEND, RUN_JOBS)
-        for obj in manifests_of(each)
-        if obj["kind"] == "Job"
-    ]
-    assert pods
+    objects = [yaml.safe_load(HELLO), *manifests_of(RUN_JOBS)]
+    pods = [obj["spec"]["template"]["spec"] for obj in objects if obj["kind"] == "Job"]
+    assert len(pods) > 1
     for pod in pods:
         assert pod.get("nodeSelector", {}).items() <= template["machineTemplate"]["labels"].items()
         assert {taint["key"] for taint in template["nodeTaints"]} <= {each["key"] for each in pod["tolerations"]}
