@@ -2,7 +2,8 @@
 # Nothing of the target architecture is executed, so cross-building needs no emulator. See docs/operate/install.md.
 ARG BASE=debian:trixie-slim@sha256:3a39a0592364683e6bab97937b72cad5a8fa6dcbbee90edb3bb48c7f8e94f258
 
-FROM --platform=$BUILDPLATFORM $BASE AS build
+# Debian 12's podman and buildah do not set BUILDPLATFORM here, and would take a base that they cannot run.
+FROM --platform=${BUILDPLATFORM:-local} $BASE AS build
 ENV PIP_CONFIG_FILE=/run/secrets/pip.conf PIP_NO_CACHE_DIR=1 PIP_ROOT_USER_ACTION=ignore PYTHONHASHSEED=0 \
     SITE=/rootfs/usr/local/lib/python3.13/dist-packages
 WORKDIR /src

@@ -94,8 +94,6 @@ def build(
         commit += "-dirty"
     version = package_version(context)
     arguments = {"BASE": base or debian_base(), "VERSION": version, "REVISION": commit}
-    # buildah 1.28 does not set BUILDPLATFORM for FROM, and would look for a base of the target architecture.
-    arguments["BUILDPLATFORM"] = f"linux/{native_architecture()}"
     name = f"localhost/fivespot:{architecture}" + ("" if revision == "HEAD" else f"-{revision}")
     folder.mkdir(parents=True, exist_ok=True)
     say(f"building fivespot {version} for {architecture}: about two minutes")

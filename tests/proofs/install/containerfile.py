@@ -8,7 +8,7 @@ from pathlib import Path
 
 from harness import SYSTEM_NAMESPACE
 from proofs.proof import REPOSITORY, Proof
-from release.image import Image, buildah, debian_base, pip_secrets
+from release.image import Image, buildah, debian_base, native_architecture, pip_secrets
 from release.programs import run
 from support.doc_pages import Walkthrough, blocks_run_by, read_page
 from support.registry import log_in_skopeo, running_registry
@@ -32,6 +32,8 @@ def _prove(scratch: Path) -> Facts:
     with running_registry() as host:
         environment = _podmans_environment(scratch, host)
         script = build.steps[0].script.replace(_REGISTRY, host)
+        # The image has to run here, so this computer stands for the nodes.
+        script = script.replace("linux/amd64", f"linux/{native_architecture()}")
         [reference] = {word for word in script.split() if word.startswith(host)}
         # These stand for the base image in a public registry, and for the public index of wheels.
         own = shlex.join([f"--build-arg=BASE={_export_base(scratch)}", *pip_secrets(scratch)])
