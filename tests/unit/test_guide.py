@@ -33,7 +33,9 @@ def test_no_page_defines_the_set_again():
 
 def test_the_first_job_takes_at_most_30_commands():
     """A command is what the reader enters at one prompt. The second bound keeps anyone from merely joining lines."""
-    text = "".join(page.read_text() for page in (CONNECT, PREPARE, LEND))
+    sections = [section for page in (CONNECT, PREPARE, LEND) for section in page.read_text().split("\n## ")]
+    # A section without a number has remedies, which are not on every reader's way.
+    text = "\n".join(section for section in sections if section[0].isdigit())
     text = text[: text.index("```\n", text.index("$ kubectl logs job/hello")) + 3].replace("\\\n", "")
     lines = [
         line
