@@ -99,7 +99,7 @@ lint:
     ruff format --check .
     shellcheck --external-sources --check-sourced fivespot/guard/host/fivespot-host
     shellcheck servers/prepare-server tests/unit/servers/programs/*
-    shellcheck --external-sources $(grep -rl '^#!/bin/sh' tools/testhosts/files) tools/testhosts/files/*.sh tools/testguest/files/init
+    shellcheck --external-sources $(grep -rl '^#!/bin/sh' tools/testhosts/files tools/testservers/files) tools/testhosts/files/*.sh tools/testguest/files/init
     lint-imports --no-cache
     mypy fivespot tools benchmarks examples hatch_build.py
 
