@@ -1,5 +1,5 @@
 # Runs prepare-server on each host of the ScheduledMachineSets in ./lab.yaml, with the settings in ./preparation.yaml.
-# docs/guides/prepare-a-server.md explains both.
+# It then logs in to each host as the cluster will. docs/guides/prepare-a-server.md explains both files.
 #
 #   ansible-playbook servers/prepare.yaml --ask-become-pass [-e command=check|apply|undo] [-e only=lab-1,lab-2]
 - name: Read the list of servers
@@ -11,7 +11,7 @@
     settings_file: "{{ here }}/preparation.yaml"
     hosts_file: "{{ [here, settings.hosts_from | default('lab.yaml')] | path_join }}"
     step: "{{ command | default('check' if ansible_check_mode else 'apply') }}"
-    known: [hosts_from, networks, pod_range, tunnel_port, kubernetes, repository, keep_suspend]
+    known: [hosts_from, networks, pod_range, tunnel_port, kubernetes, repository, repository_key, keep_suspend, check_login]
   tasks:
     - name: Read both files
       block:
@@ -54,12 +54,15 @@
         groups: lent
         ansible_host: "{{ remote.address | default(item.1.name) }}"
         ansible_port: "{{ remote.port | default(omit) }}"
+        login_key: "{{ [here, 'lab-key'] | path_join }}"
+        login_wanted: "{{ settings.check_login | default(true) | bool }}"
         script_command: "{{ step }}"
         script_options: >-
           --name {{ item.1.name | quote }}
           --key {{ key | default('') | quote }}
           --kubernetes {{ version | default('') | quote }}
           --repository {{ settings.repository | default('') | quote }}
+          --repository-key {{ settings.repository_key | default('') | quote }}
           --tunnel-port {{ settings.tunnel_port | default(8472) | quote }}
           --pod-range {{ settings.pod_range | default('') | quote }}
           --workstation {{ item.1.labels['workstation-login'] | default('') | quote }}
@@ -77,6 +80,10 @@
   become: true
   vars:
     ansible_ssh_host_key_checking: true
+    # Ansible before 2.21.6 misses the password prompt of sudo-rs. Ubuntu has the classic sudo beside it, as sudo.ws.
+    ansible_become_exe: sh -c 'exec "$(command -v sudo.ws || echo sudo)" "$@"' sudo
+    ansible_su_exe: su
+    untried: No login was tried
   tasks:
     - name: Run it on each server, which can take a few minutes
       ansible.builtin.script:
@@ -89,6 +96,61 @@
 
     - name: Show what it has done
       ansible.builtin.debug:
-        msg: "{{ result.stdout_lines | select | list if 'stdout_lines' in result else result.msg | default('Skipped.') }}"
+        msg: >-
+          {{ result.stdout_lines | select | reject('match', untried) | list if 'stdout_lines' in result
+          else result.msg | default('Skipped.') }}
       # 3 stands for a server that is lent.
       failed_when: result is not skipped and result.rc | default(2) not in [0, 3]
+
+    - name: Check the result
+      when: untried in result.stdout | default('')
+      check_mode: false
+      block:
+        - name: Note how Ansible reaches the server
+          ansible.builtin.set_fact:
+            route: "{{ lookup('config', 'ssh_args', plugin_type='connection', plugin_name='ssh') }}"
+            tries_login: "{{ login_wanted | bool and login_key is exists }}"
+
+        # k0smotron runs these commands, and reads their output.
+        - name: Log in as the cluster will
+          ansible.builtin.raw: sudo -n -l >/dev/null && sudo -n -- "${SHELL:-sh}" -c 'echo "$SUDO_USER is $(id -un)"'
+          become: false
+          vars:
+            ansible_become: false
+            ansible_ssh_use_tty: false
+            # ssh takes the first value of each option, so neither an open connection nor an agent's key can help.
+            ansible_ssh_args: >-
+              -T -l lending -i {{ login_key | quote }} -o IdentitiesOnly=yes -o IdentityAgent=none -o BatchMode=yes
+              -o PreferredAuthentications=publickey -o ControlPath=none {{ route }}
+          register: login
+          changed_when: false
+          failed_when: false
+          ignore_unreachable: true
+          when: tries_login
+
+        - name: Stop if the login has failed
+          when: tries_login and login.stdout | default('') | trim != 'lending is root'
+          block:
+            - name: Read what the server has logged
+              ansible.builtin.raw: >-
+                journalctl --quiet --since=-1min --output=cat -t sshd -t sshd-session -t sudo |
+                grep -E 'lending|refused' | grep -vE 'pam_unix.*session|prepare-server|journalctl' | tail -n 4
+              register: log
+              changed_when: false
+              failed_when: false
+              ignore_unreachable: true
+
+            - name: Say why the cluster cannot use the server
+              ansible.builtin.fail:
+                msg: >-
+                  The cluster's login as lending fails, so the server cannot join.
+                  The login printed: {{ [login.stdout | default(''), login.stderr | default(login.msg)] | join(' ') | trim | default('nothing', true) }}
+                  The server logged: {{ log.stdout_lines | default([]) | select | join('; ') | default('nothing', true) }}.
+                  docs/guides/prepare-a-server.md#if-the-login-fails has the remedies.
+                  If only the cluster may log in as lending, write 'check_login: false' in preparation.yaml.
+
+        - name: Show the result
+          ansible.builtin.debug:
+            msg: >-
+              {{ 'It is prepared.' if tries_login
+              else untried ~ ', because ' ~ (login_key ~ ' is missing.' if login_wanted | bool else 'check_login is false.') }}

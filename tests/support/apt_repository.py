@@ -60,8 +60,12 @@ def write_file(file: Path, content: str | Path) -> None:
         file.chmod(0o755 if content.startswith("#!") else 0o644)
 
 
-def make_repository(folder: Path, packages: Iterable[Package]) -> None:
-    """Fill a new folder. Its key is in ``Release.key``, and dated back for a guest whose clock is behind."""
+def make_repository(folder: Path, packages: Iterable[Package], *, expired: bool = False, weak: bool = False) -> str:
+    """Fill a new folder. Its key is in ``Release.key``, and dated back for a guest whose clock is behind.
+
+    :param expired: ``Release.key`` has expired, and only the key that is returned has been renewed.
+    :param weak: the signature uses SHA-1, which apt rejects with any key.
+    """
     folder.mkdir(parents=True)
     entries = []
     for package in packages:
@@ -75,9 +79,16 @@ def make_repository(folder: Path, packages: Iterable[Package]) -> None:
     home = tempfile.mkdtemp()
     gpg = ("gpg", f"--homedir={home}", "--batch", "--passphrase=", f"--faked-system-time={made}!")
     try:
-        _run(*gpg, "--quick-generate-key", "fivespot tests", "ed25519", "sign", "never")
+        algorithm, digest = ("rsa2048", "SHA1") if weak else ("ed25519", "SHA512")
+        _run(*gpg, "--quick-generate-key", "fivespot tests", algorithm, "sign", "1y" if expired else "never")
         _run(*gpg, "--armor", f"--output={folder / 'Release.key'}", "--export")
-        _run(*gpg, f"--output={folder / 'InRelease'}", "--clearsign", folder / "Release")
+        if expired:
+            # Debian 13 accepts a signature that was made before the key expired.
+            gpg = (*gpg, f"--faked-system-time={made + 400 * 86_400}!")
+            fingerprint = _run(*gpg, "--with-colons", "--fingerprint").split("fpr:::::::::")[1][:40]
+            _run(*gpg, "--quick-set-expire", fingerprint, "never")
+        _run(*gpg, f"--digest-algo={digest}", f"--output={folder / 'InRelease'}", "--clearsign", folder / "Release")
+        return _run(*gpg, "--armor", "--export")
     finally:
         _run("gpgconf", f"--homedir={home}", "--kill", "gpg-agent")
         shutil.rmtree(home, ignore_errors=True)
@@ -87,6 +98,7 @@ def _digest_and_size(file: Path) -> tuple[str, int]:
     return hashlib.sha256(file.read_bytes()).hexdigest(), file.stat().st_size
 
 
-def _run(*command: str | Path) -> None:
+def _run(*command: str | Path) -> str:
     done = subprocess.run(command, capture_output=True, text=True, check=False)
     assert done.returncode == 0, f"{command}: {done.stderr}"
+    return done.stdout

@@ -1,7 +1,7 @@
 """A Debian server with Docker and ufw in a temporary folder, on which the real `prepare-server` runs.
 
 apt, dpkg and the guard are the real ones, and work in that folder. The other programs that would change a server are
-stand-ins, which keep their state in its files. `./dev prove prepare` has the real ones.
+stand-ins, which keep their state in its files. `./dev prove owners` has the real ones.
 """
 
 from __future__ import annotations
@@ -10,10 +10,12 @@ import os
 import re
 import shutil
 import subprocess
+import sys
 from pathlib import Path
 from typing import NamedTuple
 
 from support.apt_repository import Package, make_repository, write_file
+from support.releases import preparation_script
 
 REPOSITORY = Path(__file__).parents[3]
 SCRIPT = REPOSITORY / "servers/prepare-server"
@@ -22,24 +24,30 @@ CONFIG = "/etc/containerd/config.toml"
 DOCKERS_CONFIG = '# Docker\'s package\ndisabled_plugins = ["cri"]\n\n#root = "/var/lib/containerd"\n'
 OWNERS_RULE = "allow 22/tcp\n"
 RECORD = "/var/lib/fivespot-prepare"
+HOME = "/var/lib/lending"
+SSHD_CONFIG = "/etc/ssh/sshd_config"
 
+_POD = "default_job_0b7e6c1a-52d4-4f0e-9c3b-7a1d2e8f4c55"
 _VERSIONS = ("1.34.2", "1.34.3", "1.35.0")
 _TOOLS = (
     "apt-mark awk basename cat chmod cmp cp cut date find flock grep head ln ls mkdir paste readlink rm rmdir "
-    "sed sh sha256sum sort tac tail timeout touch tr xargs"
+    "sed sh sha256sum sort stat tac tail timeout touch tr xargs"
 )
 _ONE_LINERS = {
-    "id": "echo 0",
+    "id": '[ "$1" = -u ] && echo 0 || sed -n "s/:.*[:,]lending$//p" "$ROOT/etc/group"',
     "sync": "may-be-killed",
     "mv": f'may-be-killed; exec {shutil.which("mv")} "$@"',
     "chown": "may-be-killed",
     "install": f'[ "$1" != -o ] || shift 2; [ "$2" != -o ] || set -- -d "$6"; exec {shutil.which("install")} "$@"',
     "getent": 'grep "^$2:" "$ROOT/etc/$1"',
-    "useradd": 'may-be-killed; echo lending:x:999:999::/home/lending:/bin/bash >>"$ROOT/etc/passwd"',
+    "usermod": 'exec useradd "$@"',
+    "containerd": f'exec {sys.executable} -I -S {Path(__file__).with_name("containerd_config.py")} "$@"',
     "userdel": 'may-be-killed; sed -i /^lending:/d "$ROOT/etc/passwd"',
     "runuser": 'grep -q "^lending " "$ROOT/etc/sudoers.d/lending"',
     "visudo": '! grep -q "^Defaults " "$3"',
     "pgrep": 'test -e "$ROOT/run/user/$2"',
+    "mountpoint": 'grep -qsx -- "${2#"$ROOT"}" "$ROOT/run/mounts"',
+    "ip": '[ "$2" != get ] || echo "$3 dev eth0 src 192.0.2.41"',
     "iptables": 'cat "$ROOT/run/iptables"',
     "modprobe": '[ "$1" = --dry-run ] || touch "$ROOT/proc/sys/net/bridge/bridge-nf-call-iptables"',
     "sysctl": 'echo 1 >"$ROOT/proc/sys/net/ipv4/ip_forward"',
@@ -47,11 +55,13 @@ _ONE_LINERS = {
     "dpkg": 'PATH=$PATH:/usr/bin:/usr/sbin:/bin:/sbin exec /usr/bin/dpkg --root="$ROOT" --log=/dev/null '
     '--force-not-root --force-script-chrootless --force-unsafe-io "$@"',
     "dpkg-query": 'exec /usr/bin/dpkg-query --admindir="$ROOT/var/lib/dpkg" "$@"',
-    **dict.fromkeys(("curl", "ip", "nft", "ps"), ""),
+    **dict.fromkeys(("curl", "nft", "ps", "sleep"), ""),
 }
 _FILES = {
     "/etc/passwd": "root:x:0:0::/:/bin/sh\nana:x:1000:1000::/home/ana:/bin/sh\n",
     "/etc/group": "root:x:0:\n",
+    "/etc/os-release": 'ID=debian\nVERSION_ID="12"\n',
+    SSHD_CONFIG: "",
     CONFIG: DOCKERS_CONFIG,
     "/etc/ufw/rules": OWNERS_RULE,
     "/etc/firewalld/entries": "",
@@ -185,6 +195,28 @@ class Server:
         assert run.code == 0, run.output
         return run.output
 
+    def refuses(self, command: str, *options: str, naming: str, code: int = 1) -> str:
+        """Expect a refusal that names something and changes nothing."""
+        before = self.state()
+        run = self.run(command, *options)
+        assert (run.code, naming in run.output) == (code, True), run.output
+        assert self.state() == before
+        return run.output
+
+    def prepare_as(self, release: str, *options: str) -> Run:
+        """Run `apply` of a release's script."""
+        self.script = self._controls / "prepare-server"
+        self.script.write_text(preparation_script(release))
+        try:
+            return self.run("apply", *options)
+        finally:
+            self.script = SCRIPT
+
+    def use_firewalld(self, entries: str = "") -> None:
+        self.path("/run/active/ufw").rename(self.path("/run/active/firewalld"))
+        for path in ("/run/firewalld", "/etc/firewalld/entries"):
+            self.write(path, entries)
+
     def install(self, *packages: Package) -> None:
         self.shell(f"dpkg --install {' '.join(str(package.build(self._controls)) for package in packages)}")
 
@@ -209,12 +241,13 @@ class Server:
             "/etc/kubernetes/kubelet.conf",
             "/run/active/kubelet",
             "/run/tasks/job",
-            "/var/log/pods/job/0.log",
+            f"/var/log/pods/{_POD}/job/0.log",
             "/run/kubeadm/kubeadm-join-config.yaml",
         ):
             self.write(path)
         for path in ("/etc/cni/net.d/10-flannel.conflist", "/opt/cni/bin/flannel", "/var/lib/containerd/images/job"):
             self.write(path)
+        self.write("/var/log/containers/job_default_job-0b7e.log", Path(f"/var/log/pods/{_POD}/job/0.log"))
         self.write("/var/lib/kubelet/kubeadm-flags.env", "--node-labels=k0smotron.io/machine-name=lab-1\n")
         self.shell("systemctl enable kubelet")
         if guarded:

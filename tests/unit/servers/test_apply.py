@@ -4,7 +4,7 @@ import pytest
 
 from support.apt_repository import Package
 
-from .server import CONFIG, KEY, OWNERS_RULE, RECORD, REPOSITORY, kubernetes_packages
+from .server import CONFIG, HOME, KEY, OWNERS_RULE, RECORD, SSHD_CONFIG, kubernetes_packages
 
 pytestmark = pytest.mark.costly
 
@@ -17,8 +17,12 @@ DEBIANS_CONFIG = """version = 2
 [plugins."io.containerd.internal.v1.opt"]
   path = "/var/lib/containerd/opt"
 """
-PAGE = (REPOSITORY / "docs/guides/prepare-a-server.md").read_text()
-WORKING_CONFIG = 'root = "/data/containerd"\n' + PAGE.partition("```toml\n")[2].partition("```")[0]
+WORKING_CONFIG = """version = 2
+root = "/data/containerd"
+[plugins."io.containerd.grpc.v1.cri".containerd.runtimes.runc]
+runtime_type = "io.containerd.runc.v2"
+options = {SystemdCgroup = true}
+"""
 
 
 def test_check_changes_nothing_and_names_what_apply_then_does(server):
@@ -38,8 +42,8 @@ def test_the_cluster_can_log_in_and_join_and_a_second_run_changes_nothing(server
     assert (packages["kubeadm"], packages["kubelet"]) == (f"1.34.3-1.1 {HELD}", f"1.34.3-1.1 {HELD}")
     assert {"conntrack", "kubernetes-cni", "nfs-common"} < set(packages)
     assert server.state("/etc/apt", "/var/lib/apt/lists") == sources
-    assert server.read("/home/lending/.ssh/authorized_keys") == f"{KEY}\n"
-    assert server.path("/home/lending/.ssh").stat().st_mode & 0o777 == 0o700
+    assert server.read(f"{HOME}/.ssh/authorized_keys") == f"{KEY}\n"
+    assert server.path(f"{HOME}/.ssh").stat().st_mode & 0o777 == 0o700
     assert server.path("/etc/sudoers.d/lending").stat().st_mode & 0o777 == 0o440
     assert "SystemdCgroup = true" in server.read("/run/active/containerd")
     assert server.read("/run/journal") == "restart containerd\n"
@@ -59,7 +63,7 @@ def test_a_server_becomes_a_workstation_later_and_gets_another_owner_and_key(ser
     server.succeed("apply", "--workstation=root", *options)
     server.succeed("apply", "--workstation=ana", "--key=ssh-rsa AAAAB3\r\n", *options)
     assert server.read("/etc/sudoers.d/take-back").startswith("ana ")
-    assert server.read("/home/lending/.ssh/authorized_keys") == "ssh-rsa AAAAB3\n"
+    assert server.read(f"{HOME}/.ssh/authorized_keys") == "ssh-rsa AAAAB3\n"
     assert server.path("/etc/systemd/system/sleep.target").is_symlink() != keep_suspend
     assert server.read("/run/journal") == "restart containerd\nreload\n"
 
@@ -102,7 +106,7 @@ def test_a_server_without_apt_is_prepared_once_it_has_the_programs(server):
         server.path(f"/bin/{name}").unlink()
     before = server.state("/etc")
     server.succeed("apply")
-    assert server.read("/home/lending/.ssh/authorized_keys") == f"{KEY}\n"
+    assert server.read(f"{HOME}/.ssh/authorized_keys") == f"{KEY}\n"
     server.succeed("undo")
     assert server.state("/etc") == before
 
@@ -132,7 +136,7 @@ def test_settings_with_which_no_pod_would_start_are_refused(server):
 
 
 def test_the_firewall_admits_the_port_on_which_sshd_listens(server):
-    server.write("/bin/sshd", "#!/bin/sh\necho port 22222\n")
+    server.write(SSHD_CONFIG, "Port 22222\n")
     server.write("/etc/ufw/rules", "limit 22222/tcp\n")
     server.succeed("apply")
     assert "port 10250,22222 proto tcp" in server.read("/etc/ufw/rules")
@@ -151,6 +155,9 @@ def test_a_firewall_that_is_off_stays_as_it_is(server):
     ("path", "content"),
     [
         ("/etc/cni/net.d/87-podman-bridge.conflist", ""),
+        ("/etc/cni/net.d/cameras.conflist", '{"name": "cameras", "plugins": [{"type": "macvlan"}]}'),
+        ("/etc/os-release", "ID=arch\n"),
+        ("/home/lending/books.txt", ""),
         ("/run/docker/1", '/train runtime=runc [{"Driver":"cdi","DeviceIDs":["nvidia.com/gpu=all"]}] []\n'),
         ("/run/docker/2", '/train runtime=runc [{"Capabilities":[["gpu"]]}] [{"PathOnHost":"/dev/nvidia0"}]\n'),
         ("/run/needs-containerd", "stopped.service\n"),

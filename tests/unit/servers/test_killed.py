@@ -5,7 +5,7 @@ import signal
 
 import pytest
 
-from .server import RECORD
+from .server import HOME, RECORD
 
 pytestmark = pytest.mark.costly
 
@@ -16,7 +16,7 @@ FIRST_MOMENTS = [0, *(pytest.param(first, marks=pytest.mark.long) for first in r
 
 
 def outcome(server):
-    files = server.state("/etc", "/home", "/opt", "/proc", "/run/active")
+    files = server.state("/etc", "/home", HOME, "/opt", "/proc", "/run/active")
     return files, server.packages(), server.path(RECORD).exists()
 
 
@@ -34,22 +34,22 @@ def killed_servers(new_server, first, command, prepare=lambda _: None):
 @pytest.mark.parametrize("first", FIRST_MOMENTS)
 def test_apply_is_completed_and_its_record_is_whole(new_server, first):
     whole = new_server()
-    before = whole.state("/etc", "/home")
+    before = whole.state("/etc", "/home", HOME)
     whole.succeed("apply", WORKSTATION)
     for server in killed_servers(new_server, first, "apply"):
         server.succeed("apply", WORKSTATION)
         assert outcome(server) == outcome(whole)
         assert server.read("/run/journal").endswith("reload\n")
         server.succeed("undo")
-        assert server.state("/etc", "/home") == before
+        assert server.state("/etc", "/home", HOME) == before
 
 
 @pytest.mark.parametrize("first", FIRST_MOMENTS)
 def test_half_an_apply_is_undone(new_server, first):
-    before = new_server().state("/etc", "/home", "/opt", "/run/active")
+    before = new_server().state("/etc", "/home", HOME, "/opt", "/run/active")
     for server in killed_servers(new_server, first, "apply"):
         server.succeed("undo")
-        assert server.state("/etc", "/home", "/opt", "/run/active") == before
+        assert server.state("/etc", "/home", HOME, "/opt", "/run/active") == before
 
 
 @pytest.mark.parametrize("first", FIRST_MOMENTS)

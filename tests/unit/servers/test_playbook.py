@@ -15,21 +15,30 @@ from support.doc_pages import blocks_run_by, read_page
 from support.guide import LAB, PREPARE
 from support.transcript import DOCS
 
-from .server import KEY, OWNERS_RULE, REPOSITORY
+from .server import HOME, KEY, OWNERS_RULE, REPOSITORY
 
 pytestmark = pytest.mark.costly
 
 PLAYBOOK = "ansible-playbook servers/prepare.yaml --ask-become-pass"
 PASSWORD = "open sesame"
-SSH = """#!/bin/sh
+PREPARED = "It is prepared."
+SSH = f"""#!/bin/sh
 for word; do
+    case $last in -l) user=$word ;; -i) key=$word ;; esac
     case $word in StrictHostKeyChecking=no) exit 255 ;; 192.0.2.*) address=$word ;; esac
+    last=$word
 done
-[ -e "$HOME/$address" ] || { echo "ssh: connect to host $address port 22: No route to host" >&2; exit 255; }
+[ -e "$HOME/$address" ] || {{ echo "ssh: connect to host $address port 22: No route to host" >&2; exit 255; }}
 . "$HOME/$address"
+if [ "$user" = lending ]; then
+    grep -qsFf "$key" "$FIVESPOT_HOST_ROOT{HOME}/.ssh/authorized_keys" || {{ echo "Permission denied" >&2; exit 255; }}
+    cat "$FIVESPOT_HOST_ROOT/etc/ssh/sshrc" 2>/dev/null
+    export SUDO_USER=lending
+fi
 exec sh -c "$word"
 """
 SUDO = f"""#!/bin/sh
+case "$SUDO_USER $*" in "lending -n -l") exit ;; "lending -n -- "*) shift 2 && exec "$@" ;; esac
 while [ "$1" != /bin/sh ]; do
     [ "$1" != -p ] || printf %s "$2"
     shift
@@ -45,9 +54,13 @@ class Checkout:
         self.home, self._new_server, self._hosts = home, new_server, []
         (home / "servers").symlink_to(REPOSITORY / "servers")
         (home / "lab-key.pub").write_text(f"{KEY} Ana's laptop $HOME\n")
+        # The stand-in for ssh takes the public key for the private one.
+        (home / "lab-key").write_text(KEY)
         (home / "preparation.yaml").write_text(read_page(PREPARE).files["preparation.yaml"])
         write_file(home / "bin/ssh", SSH)
         write_file(home / "bin/sudo", SUDO)
+        write_file(home / "bin/id", "#!/bin/sh\necho root\n")
+        write_file(home / "bin/journalctl", "#!/bin/sh\necho sshd has turned lending away\n")
         self.set_cluster_version("v1.34.3")
 
     def set_cluster_version(self, version):
@@ -126,7 +139,7 @@ def test_servers_that_are_off_refused_or_lent_do_not_stop_the_others(checkout):
     }, output
     assert ("kubeadm reset" in output, PASSWORD in output) == (True, False)
     assert (node.state(), lent.state()) == untouched
-    assert plain.read("/home/lending/.ssh/authorized_keys") == f"{KEY}\n"
+    assert plain.read(f"{HOME}/.ssh/authorized_keys") == f"{KEY}\n"
     assert "from 192.0.2.0/24" in plain.read("/etc/ufw/rules")
     assert [each.path("/etc/sudoers.d/take-back").exists() for each in (plain, desk)] == [False, True]
 
@@ -144,6 +157,33 @@ def test_the_guide_prepares_all_servers_with_one_command_and_upgrades_one_first(
         [block] = blocks_run_by(DOCS / "guides" / page, "tests/unit/servers/test_playbook.py")
         assert checkout.play(block.steps[0].script.removeprefix(PLAYBOOK))[0] == 0
     assert [server.packages()["kubelet"][:4] for server in servers] == ["1.34", "1.35"]
+
+
+@pytest.mark.parametrize("fault", ["another key", "a login script that prints"])
+def test_a_server_is_called_prepared_only_after_a_login(checkout, fault):
+    server, _ = checkout.list_host(), checkout.list_host()
+    if fault == "another key":
+        (checkout.home / "lab-key").write_text("ssh-ed25519 other")
+    else:
+        server.write("/etc/ssh/sshrc", "Welcome\n")
+    code, hosts, output = checkout.play("-e only=lab-1")
+    assert (code, hosts) == (2, {"lab-1": ["changed", "failed"]}), output
+    assert (PREPARED in output, "check_login" in output, "turned lending away" in output) == (False, True, True)
+    assert checkout.play("-e only=lab-1 --check")[0] == 2
+
+    (checkout.home / "lab-key").write_text(KEY)
+    code, hosts, output = checkout.play()
+    assert hosts["lab-2"] == ["changed"]
+    assert output.count(PREPARED) == (2 if fault == "another key" else 1)
+
+
+@pytest.mark.parametrize("cause", ["lab-key", "check_login"])
+def test_a_run_without_a_login_says_so(checkout, cause):
+    checkout.list_host().write("/etc/ssh/sshrc", "Welcome\n")
+    (checkout.home / "lab-key").unlink() if cause == "lab-key" else checkout.add_setting("check_login: false")
+    code, _, output = checkout.play()
+    [verdict] = re.findall(r"No login was tried.*", output)
+    assert (code, cause in verdict, PREPARED in output) == (0, True, False), output
 
 
 def test_limit_is_refused_and_does_not_pass_for_a_run(checkout):

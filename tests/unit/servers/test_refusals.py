@@ -6,20 +6,12 @@ import pytest
 
 from support.apt_repository import Package
 
-from .server import CONFIG, KEY, kubernetes_packages, program
+from .server import CONFIG, HOME, KEY, kubernetes_packages, program
 
 pytestmark = pytest.mark.costly
 
 GPUS = '/train runtime=runc [{"Driver":"","Count":-1,"Capabilities":[["gpu"]],"Options":{}}] []\n'
 SERVICE = {"/lib/systemd/system/nfs-server.service": ""}
-
-
-def assert_refused(server, command, *options, naming, code=1):
-    before = server.state()
-    run = server.run(command, *options)
-    assert (run.code, naming in run.output) == (code, True), run.output
-    assert server.state() == before
-    return run.output
 
 
 @pytest.mark.parametrize(
@@ -35,14 +27,17 @@ def assert_refused(server, command, *options, naming, code=1):
         ("/sys/class/net/flannel.1/mtu", "", "flannel.1"),
         ("/run/iptables", "-N KUBE-SERVICES\n", "kube-proxy"),
         (CONFIG, 'disabled_plugins = ["cri"]\nroot = "/data/containerd"\n', "root"),
-        (CONFIG, 'imports = ["/etc/containerd/conf.d/*.toml"]\n', "imports"),
+        (CONFIG, 'imports = ["/etc/containerd/site/*.toml"]\n', "imports"),
+        (CONFIG, "[plugins]\n[plugins]\n", "containerd config dump"),
+        ("/etc/os-release", "ID=debian\nVERSION_CODENAME=sid\n", "VERSION_ID"),
+        ("/etc/os-release", 'ID=debian\nVERSION_ID=""\n', "VERSION_ID"),
         (CONFIG, Path("/dev/null"), "link"),
         ("/sys/class/net/br0/brif/eno1", "", "-i br0 -o br0"),
         ("/run/docker/1", GPUS, "train"),
         ("/run/docker/1", "/notebook runtime=nvidia null []\n", "notebook"),
         ("/etc/passwd", "lending:x:1001:1001::/home/lending:/bin/bash\n", "lending"),
         ("/etc/group", "lending:x:1001:\n", "lending"),
-        ("/home/lending/books.txt", "", "/home/lending"),
+        (f"{HOME}/books.txt", "", HOME),
         ("/etc/sysctl.d/90-lending.conf", "vm.swappiness = 1\n", "90-lending.conf"),
         ("/run/needs-containerd", "docker.service\n", "docker.service"),
         ("/etc/ufw/rules", "deny from 192.0.2.0/24 to any port 8472 proto udp\n", "8472"),
@@ -53,7 +48,7 @@ def assert_refused(server, command, *options, naming, code=1):
 )
 def test_a_server_that_would_be_harmed(server, path, content, naming):
     server.write(path, content)
-    assert_refused(server, "apply", naming=naming)
+    server.refuses("apply", naming=naming)
 
 
 @pytest.mark.parametrize(
@@ -66,13 +61,15 @@ def test_a_server_that_would_be_harmed(server, path, content, naming):
 )
 def test_a_server_that_lacks_something(server, path, options, naming):
     server.shell(f"rm -r {server.path(path)}")
-    assert_refused(server, "apply", *options, naming=naming)
+    server.refuses("apply", *options, naming=naming)
 
 
 def test_one_run_names_all_causes_and_no_password(server):
-    server.write(CONFIG, 'password = "hunter2"\n')
+    server.write(
+        CONFIG, 'version = 2\n[plugins."io.containerd.grpc.v1.cri".registry.configs.lab.auth]\npassword = "hunter2"\n'
+    )
     server.write("/run/docker/1", GPUS)
-    output = assert_refused(server, "check", "--workstation=ben", naming="train")
+    output = server.refuses("check", "--workstation=ben", naming="train")
     assert ("password" in output, "ben" in output, "hunter2" in output) == (True, True, False)
 
 
@@ -89,12 +86,12 @@ def test_one_run_names_all_causes_and_no_password(server):
 def test_an_installation_that_would_disturb_the_owners_programs(server, installed, fields, naming):
     server.install(installed)
     server.offer(Package("nfs-common", "2", program("mount.nfs"), fields), Package(installed.name, "2"))
-    assert_refused(server, "apply", naming=naming)
+    server.refuses("apply", naming=naming)
 
 
 def test_somebody_elses_unfinished_installation(server):
     server.shell(f"dpkg --unpack {Package('editor').build(server.root.parent)}")
-    assert_refused(server, "apply", naming="dpkg --configure")
+    server.refuses("apply", naming="dpkg --configure")
 
 
 def test_a_repository_with_another_key(server, template):
@@ -102,7 +99,7 @@ def test_a_repository_with_another_key(server, template):
     forged = server.read("/etc/apt/sources.list.d/updates.list").split()[2]
     server.path("/etc/apt/sources.list.d/updates.list").unlink()
     Path(forged.removeprefix("file:"), "Release.key").write_text((template / "kubernetes/Release.key").read_text())
-    assert_refused(server, "apply", f"--repository={forged}", naming="not signed")
+    server.refuses("apply", f"--repository={forged}", naming="not signed")
 
 
 @pytest.mark.parametrize(
@@ -115,7 +112,7 @@ def test_a_repository_with_another_key(server, template):
 )
 def test_settings_that_do_not_fit_the_server(server, option, naming):
     server.shell("echo Defaults:x:1001:1001::/:/bin/sh >> /etc/passwd")
-    assert_refused(server, "apply", option, naming=naming)
+    server.refuses("apply", option, naming=naming)
 
 
 def test_a_firewall_is_not_opened_by_guessing(server):
@@ -124,15 +121,15 @@ def test_a_firewall_is_not_opened_by_guessing(server):
         "apply", "--name=lab-1", f"--key={KEY}", "--kubernetes=1.34", "--repository", server.repository
     )
     assert (run.code, "networks" in run.output, server.state()) == (1, True, before)
-    server.path("/run/active/ufw").rename(server.path("/run/active/firewalld"))
-    assert_refused(server, "apply", naming="Pod range")
+    server.use_firewalld()
+    server.refuses("apply", naming="Pod range")
 
 
 def test_a_prepared_server_is_not_downgraded_and_keeps_the_owners_edits(server):
     server.succeed("apply", "--kubernetes=1.35")
-    assert_refused(server, "apply", naming="newer")
+    server.refuses("apply", naming="newer")
     server.write(CONFIG, f'root = "/data"\n{server.read(CONFIG)}'.replace("true", "false"))
-    assert_refused(server, "apply", "--kubernetes=1.35", naming="root")
+    server.refuses("apply", "--kubernetes=1.35", naming="root")
 
 
 def test_a_prepared_server_that_has_joined_another_cluster(server):
@@ -140,26 +137,26 @@ def test_a_prepared_server_that_has_joined_another_cluster(server):
     server.write("/etc/kubernetes/kubelet.conf")
     server.write("/run/active/kubelet")
     for command in ("apply", "undo"):
-        assert_refused(server, command, naming="kubelet.conf")
+        server.refuses(command, naming="kubelet.conf")
 
 
 def test_undo_waits_until_the_server_is_back_and_reset(server):
     server.succeed("apply")
     server.lend()
-    assert_refused(server, "undo", naming="lent")
+    server.refuses("undo", naming="lent")
     server.hand_back(reset=False)
-    assert_refused(server, "undo", naming="kubeadm reset")
+    server.refuses("undo", naming="kubeadm reset")
     server.path("/etc/kubernetes/kubelet.conf").unlink()
     for path, content, naming in (
         ("/run/tasks/job", "", "Containers"),
-        ("/run/user/lending", "", "logged in"),
+        ("/run/user/lending", "", "pkill"),
         ("/run/docker/1", GPUS, "train"),
         ("/run/needs-containerd", "docker.service\n", "docker.service"),
     ):
         server.write(path, content)
-        assert_refused(server, "undo", naming=naming)
+        server.refuses("undo", naming=naming)
         server.path(path).unlink()
-    assert_refused(server, "undo", "--name=lab-2", naming="lab-2")
+    server.refuses("undo", "--name=lab-2", naming="lab-2")
     server.succeed("undo")
 
 
@@ -176,10 +173,11 @@ def test_undo_waits_until_the_server_is_back_and_reset(server):
         "--network=192.0.2.0/24 port 80",
         "--pod-range=10.244.0.0/33",
         "--repository=https://mirror.example.com/ [trusted=yes]",
+        "--repository-key=key.asc",
         "--tunnel-port=8472,80",
         "--workstation=ana ALL=(ALL) ALL #",
         "--unknown=1",
     ],
 )
 def test_wrong_arguments(server, option):
-    assert "c2VjcmV0" not in assert_refused(server, "apply", option, naming=option.partition("=")[0], code=2)
+    assert "c2VjcmV0" not in server.refuses("apply", option, naming=option.partition("=")[0], code=2)

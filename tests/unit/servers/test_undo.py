@@ -3,22 +3,14 @@
 import pytest
 
 from support.apt_repository import Package
-from support.releases import PREPARING_RELEASES, preparation_script
-from support.sweeps import ends_then_long
 
-from .server import CONFIG, DOCKERS_CONFIG, OWNERS_RULE, RECORD, SCRIPT, kubernetes_packages
+from .server import CONFIG, DOCKERS_CONFIG, HOME, OWNERS_RULE, RECORD, kubernetes_packages
 
 pytestmark = pytest.mark.costly
 
-RESTORED = ("/etc", "/home", "/opt", "/var/lib/containerd", "/var/lib/kubelet", "/var/log/pods", RECORD)
+RESTORED = ("/etc", "/home", "/opt", "/var/lib/containerd", "/var/lib/kubelet", "/var/log", HOME, RECORD)
 STAYING = {"conntrack", "nfs-common"}
 POD_RANGE = "--pod-range=10.244.0.0/16"
-
-
-def use_firewalld(server, entries=""):
-    server.path("/run/active/ufw").rename(server.path("/run/active/firewalld"))
-    for path in ("/run/firewalld", "/etc/firewalld/entries"):
-        server.write(path, entries)
 
 
 @pytest.mark.parametrize("ways", ["script", "hand", "hand script"])
@@ -42,20 +34,6 @@ def test_a_server_that_was_lent_is_as_before(server, ways):
     server.succeed("undo")
     assert server.state() == undone
     server.succeed("apply")
-
-
-@pytest.mark.parametrize("release", ends_then_long(PREPARING_RELEASES))
-def test_a_server_that_a_release_prepared_is_upgraded_and_restored(server, tmp_path, release):
-    before = server.state(*RESTORED)
-    server.script = tmp_path / "prepare-server"
-    server.script.write_text(preparation_script(release))
-    server.succeed("apply", "--workstation=ana")
-
-    server.script = SCRIPT
-    server.succeed("apply", "--workstation=ana", "--kubernetes=1.35")
-    assert server.packages()["kubelet"].startswith("1.35")
-    server.succeed("undo")
-    assert server.state(*RESTORED) == before
 
 
 def test_the_first_record_outlasts_later_runs(server):
@@ -120,7 +98,7 @@ def test_the_last_rule_that_admits_ssh_stays(server, owners_rule, stays):
 
 def test_firewalld_gets_its_rules_at_once_and_for_later_and_keeps_the_owners(server):
     ssh = "public rich-rule rule family=ipv4 source address=192.0.2.0/24 port port=22 protocol=tcp accept\n"
-    use_firewalld(server, ssh)
+    server.use_firewalld(ssh)
     server.succeed("apply", POD_RANGE, "--tunnel-port=4789")
     added = [ssh.replace("=22", "=10250"), ssh.replace("22 protocol=tcp", "4789 protocol=udp")]
     wanted = "".join([ssh, *added, "trusted source 10.244.0.0/16\n"])
@@ -133,9 +111,46 @@ def test_without_a_record_firewalld_keeps_the_rule_for_ssh(server):
     server.prepare_by_hand()
     rule = "public rich-rule rule family=ipv4 source address=192.0.2.0/24 port port={} protocol={} accept\n"
     ssh = rule.format(22, "tcp")
-    use_firewalld(server, f"{ssh}{rule.format(10250, 'tcp')}{rule.format(8472, 'udp')}trusted source 10.244.0.0/16\n")
+    server.use_firewalld(f"{ssh}{rule.format(10250, 'tcp')}{rule.format(8472, 'udp')}trusted source 10.244.0.0/16\n")
     server.succeed("undo", POD_RANGE)
     assert (server.read("/run/firewalld"), server.read("/etc/firewalld/entries")) == (ssh, ssh)
+
+
+@pytest.mark.parametrize(
+    "path",
+    [
+        "/var/log/containers/nginx/access.log",
+        "/var/log/containers/shop.log",
+        "/var/log/pods/my_own_logs/0.log",
+        "/var/lib/containerd/images/mine",
+    ],
+)
+def test_what_the_owner_has_in_the_kubelets_places_stays(server, path):
+    server.write(path)
+    before = server.state(*RESTORED)
+    server.succeed("apply")
+    server.lend()
+    server.hand_back()
+    server.succeed("apply")
+    server.succeed("undo")
+    assert server.state(*RESTORED) == before
+
+
+def test_flannel_among_the_owners_own_network_plugins_stays(server):
+    for name in ("loopback", "flannel"):
+        server.write(f"/opt/cni/bin/{name}")
+    server.install(Package("kubernetes-cni"))
+    server.succeed("apply")
+    assert "/opt/cni/bin/flannel" in server.succeed("undo")
+    assert server.path("/opt/cni/bin/flannel").exists()
+
+
+def test_a_folder_on_which_a_disk_is_mounted_stays(server):
+    server.succeed("apply")
+    server.path("/var/lib/kubelet/lost+found").mkdir(parents=True)
+    server.write("/run/mounts", "/var/lib/kubelet\n")
+    assert "/var/lib/kubelet" in server.succeed("undo")
+    assert (server.path("/var/lib/kubelet/lost+found").exists(), server.path(RECORD).exists()) == (True, False)
 
 
 def test_a_node_that_was_never_prepared_is_left_alone(server):
