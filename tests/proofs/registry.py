@@ -15,6 +15,7 @@ from .install import CONTAINERFILE, DEPLOYED, IMAGE, INSTALL, PACKAGE, UPGRADE
 from .load_balancer import load_balancer
 from .newest import NEWEST
 from .oldest import OLDEST
+from .owners.proof import owners
 from .proof import Proof
 from .simulations import answers, handback, life, mutants, simulation
 from .soak.proof import soak
@@ -124,6 +125,14 @@ PROOFS = (
         "and firewall rules are as before, also if it was prepared by the commands of 0.8.0.",
         prepare,
         1200.0,
+    ),
+    Proof(
+        "owners",
+        "On booted Debian 12 and 13 with owners' settings, a server that the playbook calls prepared lets the cluster "
+        "log in and passes kubeadm's checks after a reboot. Every remedy works, and the undo takes nothing of the "
+        "owner's.",
+        owners,
+        1800.0,
     ),
     Proof(
         "desk",

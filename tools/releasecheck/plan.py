@@ -111,10 +111,12 @@ _ON_LENT_HOSTS: Final[Stage] = (
     ),
     (_proof("guest", "proofs/guest/proof.py"), _proof("desk", "proofs/guest/desk.py")),
 )
+# This boots a server on each core.
+_ON_OWNERS_SERVERS: Final[Stage] = ((_proof("owners", "proofs/owners"),),)
 
 HALVES: Final[dict[str, Sequence[Stage]]] = {
     "first": (_QUICK, _ON_REAL_SERVERS, _TIMED),
-    "second": (_LONG_TESTS, _NEWEST, _ON_LENT_HOSTS),
+    "second": (_LONG_TESTS, _NEWEST, _ON_LENT_HOSTS, _ON_OWNERS_SERVERS),
 }
 CHECKS: Final[Sequence[Stage]] = (*HALVES["first"], *HALVES["second"])
 """Every proof, and the benchmarks that fail beyond a bound."""

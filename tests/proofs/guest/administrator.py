@@ -1,11 +1,13 @@
-"""Runs the guide's Ansible commands against the guest, through real SSH and sudo."""
+"""Runs the guide's Ansible commands against a server, through real SSH and sudo."""
 
 from __future__ import annotations
 
 import os
 import subprocess
 import sys
+from collections.abc import Sequence
 from pathlib import Path
+from typing import NamedTuple, Protocol
 
 from proofs.proof import REPOSITORY
 from support.doc_pages import blocks_run_by, read_page
@@ -30,67 +32,95 @@ chown -R admin /home/admin/.ssh
 """
 
 
-class Administrator:
-    """They have a checkout, and an account on a guest that has booted. Its sudo asks for a password."""
+class Console(Protocol):
+    def run(self, script: str) -> str: ...
 
-    def __init__(self, lender: Lender, guest: Guest) -> None:
-        self._lender, self._guest = lender, guest
-        self.home = guest.folder / "checkout"
-        self.home.mkdir()
+
+class Route(NamedTuple):
+    """How SSH reaches a server.
+
+    :param key: root can log in with it.
+    :param enter: the start of a command that runs on the administrator's computer.
+    """
+
+    key: Path
+    address: str
+    port: int = 22
+    enter: Sequence[str] = ()
+
+
+class Administrator:
+    """They have a checkout, and an account on a server that has booted. Its sudo asks for a password."""
+
+    def __init__(self, home: Path, console: Console, route: Route) -> None:
+        self.home, self._console, self._route = home, console, route
         (self.home / "servers").symlink_to(REPOSITORY / "servers")
         (self.home / "preparation.yaml").write_text(read_page(_PREPARE).files["preparation.yaml"])
         # The test cluster joins nodes as a cluster of the guest's version would, but its API server may be newer.
         self.add_setting(f"kubernetes: v{KUBELET}")
         self.write_lab(LAB)
-        guest.run(_ADD_USER)
+        console.run(_ADD_USER)
         make_key, self._playbook = (block.steps[0].script.strip() for block in blocks_run_by(_PREPARE, _THIS_FILE))
         [undo] = blocks_run_by(_UNINSTALL, _THIS_FILE)
         self._undo = undo.steps[0].script.strip()
-        self._shell(make_key)
+        self._expect(make_key)
+
+    @classmethod
+    def of_guest(cls, lender: Lender, guest: Guest) -> Administrator:
+        """They use the key with which the cluster logs in as root."""
+        (guest.folder / "checkout").mkdir()
+        return cls(guest.folder / "checkout", guest, Route(lender.cluster.ssh_key, "127.0.0.1", guest.ssh_port))
 
     def write_lab(self, lab: str) -> None:
-        own = f"address: 127.0.0.1, port: {self._guest.ssh_port}"
+        own = f"address: {self._route.address}, port: {self._route.port}"
         (self.home / "lab.yaml").write_text(lab.replace("address: 192.0.2.41", own))
 
     def add_setting(self, line: str) -> None:
-        with (self.home / "preparation.yaml").open("a") as file:
-            file.write(f"{line}\n")
+        """The line replaces an earlier one for the same setting."""
+        file, name = self.home / "preparation.yaml", line.partition(":")[0]
+        others = [each for each in file.read_text().splitlines() if not each.startswith(f"{name}:")]
+        file.write_text("".join(f"{each}\n" for each in (*others, line)))
 
     def accept_host_key(self) -> None:
-        key = self._guest.run("cat /etc/ssh/ssh_host_ed25519_key.pub")
-        (self.home / "known_hosts").write_text(f"[127.0.0.1]:{self._guest.ssh_port} {key}")
+        key = self._console.run("cat /etc/ssh/ssh_host_ed25519_key.pub")
+        (self.home / "known_hosts").write_text(
+            f"{self._route.address},[{self._route.address}]:{self._route.port} {key}"
+        )
 
     def prepare(self, *, fails: bool = False) -> str:
-        return self._shell(f"{self._playbook} --user admin", fails=fails)
+        return self._expect(f"{self._playbook} --user admin", fails=fails)
 
     def undo(self, *, fails: bool = False) -> str:
-        return self._shell(f"{self._undo} --user admin", fails=fails)
+        return self._expect(f"{self._undo} --user admin", fails=fails)
+
+    def try_to_prepare(self) -> subprocess.CompletedProcess[str]:
+        return self._shell(f"{self._playbook} --user admin")
 
     def log_in_as_the_cluster(self, command: str, *, fails: bool = False) -> str:
-        options = f"{self._ssh_options} -o BatchMode=yes -i lab-key -p {self._guest.ssh_port}"
-        return self._shell(f"ssh {options} lending@127.0.0.1 {command}", fails=fails).strip()
+        options = f"{self._ssh_options} -o BatchMode=yes -i lab-key -p {self._route.port}"
+        return self._expect(f"ssh {options} lending@{self._route.address} {command}", fails=fails).strip()
 
     @property
     def _ssh_options(self) -> str:
         return f"-F none -o IdentitiesOnly=yes -o UserKnownHostsFile={self.home / 'known_hosts'}"
 
-    def _shell(self, command: str, *, fails: bool = False) -> str:
-        plane = self._lender.cluster.plane
-        folders = (Path(sys.executable).parent, Path(plane.binaries.kubectl).parent, os.defpath)
+    def _expect(self, command: str, *, fails: bool = False) -> str:
+        done = self._shell(command)
+        assert bool(done.returncode) == fails, f"status {done.returncode} of {command}: {done.stdout[-2000:]}"
+        return done.stdout
+
+    def _shell(self, command: str) -> subprocess.CompletedProcess[str]:
         environment = {
             "HOME": str(self.home),
-            "PATH": os.pathsep.join(map(str, folders)),
+            "PATH": f"{Path(sys.executable).parent}{os.pathsep}{os.defpath}",
             "LC_ALL": "C.UTF-8",
-            "KUBECONFIG": str(plane.admin_kubeconfig),
             # Without ControlPersist, no ssh outlives the proof.
             "ANSIBLE_SSH_ARGS": self._ssh_options,
-            "ANSIBLE_PRIVATE_KEY_FILE": str(self._lender.cluster.ssh_key),
+            "ANSIBLE_PRIVATE_KEY_FILE": str(self._route.key),
             "ANSIBLE_TIMEOUT": "120",
         }
-        done = subprocess.run(
-            command,
-            shell=True,
-            cwd=self.home,
+        return subprocess.run(
+            [*self._route.enter, "sh", "-c", f"cd && {command}"],
             env=environment,
             input=f"{_PASSWORD}\n",
             stdout=subprocess.PIPE,
@@ -100,5 +130,3 @@ class Administrator:
             timeout=WAIT_TIMEOUT,
             check=False,
         )
-        assert bool(done.returncode) == fails, f"status {done.returncode} of {command}: {done.stdout[-2000:]}"
-        return done.stdout

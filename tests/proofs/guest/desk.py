@@ -93,7 +93,7 @@ class Desk:
         """containerd begins as Docker's package leaves it."""
         self._server.guest.boot()
         self._run(f"echo '{_DOCKERS_CONFIG}' >{_CONFIG}; systemctl restart containerd; sysctl -w net.ipv4.ip_forward=0")
-        self._admin = Administrator(self._lender, self._server.guest)
+        self._admin = Administrator.of_guest(self._lender, self._server.guest)
         self._admin.accept_host_key()
         # The script would take the guest's fixed Pod network for another cluster's.
         self._run("mv /etc/cni/net.d/10-pods.conflist /run")

@@ -105,7 +105,7 @@ class Preparation:
 
     def the_owners_server(self) -> list[str]:
         self._guest.boot()
-        self._admin = Administrator(self._lender, self._guest)
+        self._admin = Administrator.of_guest(self._lender, self._guest)
         self._run(_OWNERS_SERVER)
         self._copy_repository()
         self._admin.add_setting(f"repository: file:{_PACKAGES}")

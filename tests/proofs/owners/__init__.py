@@ -1,0 +1,1 @@
+"""The playbook on booted servers that have their owners' settings (``./dev prove owners``)."""

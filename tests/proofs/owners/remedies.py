@@ -1,0 +1,98 @@
+"""Follows the remedies in the playbook's answers and on its page word for word, as a reader would."""
+
+from __future__ import annotations
+
+import base64
+import re
+import shlex
+
+from support.doc_pages import blocks_run_by
+from support.transcript import DOCS
+
+from .lab import Lab
+
+_PAGE = DOCS / "guides/prepare-a-server.md"
+_THIS_FILE = "tests/proofs/owners/remedies.py"
+_WITH_A_REMEDY = re.compile(r'^ +"((?:Refused:|Warning:|Failed:|Stays: .*To remove it,) .*)",?$', re.MULTILINE)
+
+
+def lines_with_a_remedy(answer: str) -> list[str]:
+    return _WITH_A_REMEDY.findall(answer)
+
+
+def follow_answer(lab: Lab, answer: str) -> None:
+    """Follow each line of the script's answer. A remedy that cannot be interpreted is a failure."""
+    lines = lines_with_a_remedy(answer)
+    assert lines, f"there is no remedy in: {answer}"
+    for line in lines:
+        _follow(lab, line)
+    if any("and restart containerd." in line for line in lines):
+        [block] = blocks_run_by(_PAGE, _THIS_FILE)
+        lab.run(block.steps[0].script)
+
+
+def follow_page(lab: Lab, answer: str) -> None:
+    """Follow the one row of "If the login fails" that fits the answer."""
+    section = _PAGE.read_text().partition("## If the login fails")[2].partition("\n## ")[0]
+    rows = re.findall(r"^\| (`.*?) \| (.*) \|$", section, re.MULTILINE)
+    [remedy] = [text for signs, text in rows if any(sign in answer for sign in re.findall("`(.*?)`", signs))]
+    quoted = re.findall("`(.*?)`", remedy.replace(r"\|", "|"))
+    if "command=undo" in remedy:
+        lab.admin.undo()
+        return
+    with lab.owner_acts():
+        if remedy.startswith("Run "):
+            lab.run(quoted[0])
+        elif remedy.startswith("End "):
+            _end_sshd_config(lab, *quoted)
+        else:
+            assert "in front of the command that prints" in remedy, f"cannot follow: {remedy}"
+            *files, guard = quoted
+            lab.run(f"sed -i 's/^echo /{guard} &/' {' '.join(files)} || true")
+
+
+def _follow(lab: Lab, line: str) -> None:
+    if found := re.search(r"(?:[Rr]un|sessions with) '(.*)'|run: (.*)", line):
+        lab.run(found[1] or found[2])
+    elif found := re.search(r"end (\S+) with the lines '(.*)' and '(.*)', and reload sshd", line):
+        _end_sshd_config(lab, *found.groups())
+    elif found := re.search(r"visudo to end (\S+) with the line '(.*)'", line):
+        lab.run(f"echo {shlex.quote(found[2])} >>{found[1]}; visudo -c")
+    elif found := re.search(r"^\w+: (\S+) .* remove its line '(.*)'", line):
+        _write(lab, found[1], [each for each in _read(lab, found[1]) if each != found[2]])
+    elif found := re.search(r"^\w+: (\S+) .* Begin it with the line: (.*)", line):
+        _write(lab, found[1], [found[2], *_read(lab, found[1])])
+    elif found := re.search(r"^\w+: (\S+) turns off containerd's CRI plugin", line):
+        lab.run(f"""sed -i -E '/^disabled_plugins/ s/"[a-z0-9.]*cri",? *//' {found[1]}""")
+    elif found := re.search(r"In (\S+), give the section (\S+) the line: (.*)", line):
+        _write(lab, found[1], _with_setting(_read(lab, found[1]), found[2], found[3]))
+    else:
+        assert "Make the following changes" in line, f"cannot follow: {line}"
+
+
+def _end_sshd_config(lab: Lab, file: str, *lines: str) -> None:
+    _write(lab, file, [*_read(lab, file), *lines])
+    lab.run("systemctl reload ssh")
+
+
+def _with_setting(lines: list[str], section: str, setting: str) -> list[str]:
+    """Change the line of a TOML section, or else add it, as the page says."""
+    plain = [re.sub("['\" ]", "", line) for line in lines]
+    if section.replace("'", "") not in plain:
+        return [*lines, section, setting]
+    start = plain.index(section.replace("'", "")) + 1
+    for number in range(start, len(lines)):
+        if plain[number].startswith("["):
+            break
+        if plain[number].startswith(f"{setting.split(maxsplit=1)[0]}="):
+            return [*lines[:number], setting, *lines[number + 1 :]]
+    return [*lines[:start], setting, *lines[start:]]
+
+
+def _read(lab: Lab, file: str) -> list[str]:
+    return lab.run(f"cat {file}").splitlines()
+
+
+def _write(lab: Lab, file: str, lines: list[str]) -> None:
+    text = "".join(f"{line}\n" for line in lines)
+    lab.run(f"echo {base64.b64encode(text.encode()).decode()} | base64 -d >{file}")
