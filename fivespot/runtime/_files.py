@@ -53,16 +53,17 @@ def read_limited(source: Path | io.BufferedIOBase, *, most_bytes: int = MAX_BYTE
 
 
 def read_repeatably(path: Path) -> bytes:
-    """Read as :func:`read_limited` does, but answer for a pipe or a terminal with what it gave the first time.
+    """Read as :func:`read_limited` does, but answer for an unnamed pipe or a terminal with what it gave the first time.
 
-    A second read would find it empty, or wait for a writer that never comes. Blocking.
+    A second read would find it empty. A named pipe is read anew, because its writer may rotate credentials. Blocking.
 
     :raises OSError: it cannot be read or is refused; ``strerror`` says why.
     """
-    status = path.stat()
-    if not (stat.S_ISFIFO(status.st_mode) or stat.S_ISCHR(status.st_mode)):
+    status, resolved = path.stat(), path.resolve()
+    is_unnamed_pipe = stat.S_ISFIFO(status.st_mode) and resolved.parent.name == "fd"
+    if not (is_unnamed_pipe or stat.S_ISCHR(status.st_mode)):
         return read_limited(path)
-    key = (path.resolve(), status.st_ino)
+    key = (resolved, status.st_ino)
     with _piped_lock:
         if key not in _piped:
             try:

@@ -12,8 +12,8 @@ import subprocess
 import sys
 import tempfile
 import threading
-from collections.abc import AsyncIterator
-from contextlib import asynccontextmanager
+from collections.abc import AsyncIterator, Callable, Iterator
+from contextlib import asynccontextmanager, contextmanager
 from dataclasses import dataclass, field
 from datetime import UTC, datetime, timedelta
 from pathlib import Path
@@ -1158,19 +1158,44 @@ def test_a_ca_file_is_not_silently_ignored_when_verification_is_off(tmp_path: Pa
 # -- pipes -----------------------------------------------------------------------------------------------------------
 
 
-def fed_once(path: Path, content: Any) -> Path:
-    """Make a named pipe with a single writer. A second reader would wait for ever."""
+@contextmanager
+def named_pipe(path: Path, content: Callable[[], Any]) -> Iterator[Path]:
+    """Answer each reader, as a manager of secrets does."""
     os.mkfifo(path)
-    threading.Thread(target=write, args=(path, content), daemon=True).start()
-    return path
+    ended = threading.Event()
+
+    def answer() -> None:
+        while True:
+            with path.open("w") as reader:
+                if ended.is_set():
+                    return
+                # The next reader gets a pipe of its own, so that this one sees the end.
+                os.mkfifo(path.with_name("next"))
+                path.with_name("next").replace(path)
+                reader.write(json.dumps(content()))
+
+    writer = threading.Thread(target=answer, daemon=True)
+    writer.start()
+    try:
+        yield path
+    finally:
+        ended.set()
+        path.read_text()
+        writer.join()
 
 
-@pytest.mark.parametrize("named", [False, True])
-async def test_a_pipe_serves_every_connection_and_never_counts_as_changed(tmp_path: Path, pki: Pki, named) -> None:
+def test_a_named_pipe_can_rotate_its_credentials(tmp_path: Path) -> None:
+    user = {"token": "first"}
+    with named_pipe(tmp_path / "k", lambda: config("https://x", user)) as path:
+        assert load_kubeconfig(NOW, paths=[path]).authorization == "Bearer first"
+        user["token"] = "second"
+        assert load_kubeconfig(NOW, paths=[path]).authorization == "Bearer second"
+
+
+async def test_a_pipe_serves_every_connection_and_never_counts_as_changed(pki: Pki) -> None:
     async with serving(accept, pki.server()) as wire:
         content = config(wire.url, {"token": "piped"}, **{"certificate-authority-data": pki.ca_data})
-        with piped(yaml.safe_dump(content)) as unnamed:
-            path = fed_once(tmp_path / "k", content) if named else unnamed
+        with piped(yaml.safe_dump(content)) as path:
             for _ in range(2):
                 async with asked(wire, path) as seen:
                     assert seen.headers["authorization"] == "Bearer piped"
@@ -1220,11 +1245,11 @@ def test_the_null_device_stays_an_empty_kubeconfig(tmp_path: Path) -> None:
     )
 
 
-def test_a_refused_pipe_is_refused_again_for_the_same_reason(tmp_path: Path) -> None:
-    path = fed_once(tmp_path / "k", "\x01" * (2 << 20))
-    for _ in range(2):
-        with pytest.raises(ConfigError, match="binary"):
-            load_kubeconfig(NOW, paths=[path])
+def test_a_refused_pipe_is_refused_again_for_the_same_reason() -> None:
+    with subprocess.Popen(["head", "-c", str(2 << 20), "/dev/zero"], stdout=subprocess.PIPE) as command:
+        for _ in range(2):
+            with pytest.raises(ConfigError, match="binary"):
+                load_kubeconfig(NOW, paths=[Path(f"/dev/fd/{command.stdout.fileno()}")])
 
 
 async def test_renewed_oidc_tokens_are_not_written_to_a_pipe_or_beside_it(tmp_path: Path, pki: Pki) -> None:
@@ -1232,7 +1257,7 @@ async def test_renewed_oidc_tokens_are_not_written_to_a_pipe_or_beside_it(tmp_pa
         await exchange.answer(200, json.dumps({"token_endpoint": f"{idp.url}/token", "id_token": "new"}).encode())
 
     async with serving(accept, pki.server()) as wire, serving(issuer, pki.server()) as idp:
-        path = fed_once(tmp_path / "k", config(wire.url, oidc_user(idp.url, pki), **CA))
-        async with asked(wire, path) as seen:
-            assert seen.headers["authorization"] == "Bearer new"
+        with named_pipe(tmp_path / "k", lambda: config(wire.url, oidc_user(idp.url, pki), **CA)) as path:
+            async with asked(wire, path) as seen:
+                assert seen.headers["authorization"] == "Bearer new"
     assert await asyncio.to_thread(lambda: [each.is_fifo() for each in tmp_path.glob("k*")]) == [True]
