@@ -225,7 +225,7 @@ _CONTAINERD = (
     Case("another root in Debian's file, with containerd 2", CONTAINERD_2 + OWN_ROOT, REFUSED, ("/usr/lib/cni",)),
     Case(
         "an edit that containerd has not read",
-        f"{FULL_DEFAULTS}sed -i 's/SystemdCgroup = false/SystemdCgroup = true/' {CONFIG}",
+        f"{FULL_DEFAULTS}sed -i -e '/SystemdCgroup/ s/false/true/' -e 's,/usr/lib/cni,/opt/cni/bin,' {CONFIG}",
         REFUSED,
         (CONFIG,),
     ),
