@@ -37,11 +37,22 @@
       when: settings | reject('in', known) | list | length > 0
 
     - name: Read the key and the cluster's version
-      ansible.builtin.set_fact:
-        key: "{{ lookup('file', [here, 'lab-key.pub'] | path_join) }}"
-        version: "{{ settings.kubernetes if 'kubernetes' in settings
-          else (lookup('pipe', 'cd ' ~ here | quote ~ ' && kubectl version -o json') | from_json).serverVersion.gitVersion }}"
       when: step != 'undo'
+      block:
+        - name: Read the key
+          ansible.builtin.set_fact:
+            key: "{{ lookup('file', [here, 'lab-key.pub'] | path_join) }}"
+
+        - name: Read the cluster's version
+          ansible.builtin.set_fact:
+            version: "{{ settings.kubernetes if 'kubernetes' in settings
+              else (lookup('pipe', 'cd ' ~ here | quote ~ ' && kubectl version -o json') | from_json).serverVersion.gitVersion }}"
+      rescue:
+        - name: Stop if either is missing
+          ansible.builtin.fail:
+            msg: >-
+              {{ 'Cannot read lab-key.pub. Make it as docs/guides/prepare-a-server.md says.' if key is undefined
+              else 'kubectl does not reach the cluster. Repair that, or write its version under kubernetes in preparation.yaml.' }}
 
     - name: Add each host
       loop: "{{ sets | subelements('spec.hosts', skip_missing=true) }}"
@@ -55,6 +66,7 @@
         ansible_host: "{{ remote.address | default(item.1.name) }}"
         ansible_port: "{{ remote.port | default(omit) }}"
         login_key: "{{ [here, 'lab-key'] | path_join }}"
+        port_is_listed: "{{ 'port' in remote }}"
         login_wanted: "{{ settings.check_login | default(true) | bool }}"
         script_command: "{{ step }}"
         script_options: >-
@@ -83,6 +95,8 @@
     # Ansible before 2.21.6 misses the password prompt of sudo-rs. Ubuntu has the classic sudo beside it, as sudo.ws.
     ansible_become_exe: sh -c 'exec "$(command -v sudo.ws || echo sudo)" "$@"' sudo
     ansible_su_exe: su
+    # root may not be allowed to read the script in a home on NFS.
+    ansible_remote_tmp: /tmp
     untried: No login was tried
   tasks:
     - name: Run it on each server, which can take a few minutes
@@ -111,9 +125,14 @@
             route: "{{ lookup('config', 'ssh_args', plugin_type='connection', plugin_name='ssh') }}"
             tries_login: "{{ login_wanted | bool and login_key is exists }}"
 
-        # k0smotron runs these commands, and reads their output.
+        # k0smotron runs these commands of sudo, and reads their output. It does not have the ports in ~/.ssh/config.
         - name: Log in as the cluster will
-          ansible.builtin.raw: sudo -n -l >/dev/null && sudo -n -- "${SHELL:-sh}" -c 'echo "$SUDO_USER is $(id -un)"'
+          ansible.builtin.raw: >-
+            {% if not port_is_listed | bool %}
+            port=${SSH_CONNECTION##* }; [ "${port:-22}" = 22 ] || ss -Hltn sport = :22 | grep -q . ||
+            { echo "sshd does not have port 22. Add port: $port after the address in the list"; exit; };
+            {% endif %}
+            sudo -n -l >/dev/null && sudo -n -- "${SHELL:-sh}" -c 'echo "$SUDO_USER is $(id -un)"'
           become: false
           vars:
             ansible_become: false
@@ -134,19 +153,21 @@
             - name: Read what the server has logged
               ansible.builtin.raw: >-
                 journalctl --quiet --since=-1min --output=cat -t sshd -t sshd-session -t sudo |
-                grep -E 'lending|refused' | grep -vE 'pam_unix.*session|prepare-server|journalctl' | tail -n 4
+                grep -E 'lending|refused' | grep -vE 'pam_unix.*session| : (TTY|PWD)=' | tail -n 4
               register: log
               changed_when: false
               failed_when: false
               ignore_unreachable: true
 
             - name: Say why the cluster cannot use the server
+              vars:
+                printed: "{{ login.stdout | default('') }} {{ login.stderr | default(login.msg) }}"
               ansible.builtin.fail:
                 msg: >-
-                  The cluster's login as lending fails, so the server cannot join.
-                  The login printed: {{ [login.stdout | default(''), login.stderr | default(login.msg)] | join(' ') | trim | default('nothing', true) }}
+                  The cluster's login as lending has failed, so the server does not count as prepared.
+                  The login printed: {{ printed | trim | default('nothing', true) }}.
                   The server logged: {{ log.stdout_lines | default([]) | select | join('; ') | default('nothing', true) }}.
-                  docs/guides/prepare-a-server.md#if-the-login-fails has the remedies.
+                  docs/guides/prepare-a-server.md#if-the-login-fails has the usual causes.
                   If only the cluster may log in as lending, write 'check_login: false' in preparation.yaml.
 
         - name: Show the result

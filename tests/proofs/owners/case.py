@@ -25,7 +25,8 @@ class Case:
     :param owner: gives a plain Debian the owner's settings.
     :param names: words that the first answer has to have.
     :param setting: a line for ``preparation.yaml``.
-    :param remedy_setting: the line that the refusal asks for. Other remedies are taken from the answer or the page.
+    :param remedy_setting: the line that the refusal asks for.
+    :param remedy: the owner's way to do what the answer can only describe. Others are taken from it or from the page.
     :param earlier: an earlier preparation.
     :param since: what the owner has done since that.
     :param before_undo: what happens between the last lending and the undo.
@@ -41,6 +42,7 @@ class Case:
     systems: tuple[System, ...] = (DEBIAN_13,)
     setting: str = ""
     remedy_setting: str = ""
+    remedy: str = ""
     earlier: str = ""
     since: str = ""
     before_undo: str = ""

@@ -98,20 +98,13 @@ _PLAIN = (
     ),
     Case("Docker and ufw", DOCKER + UFW, systems=BOTH),
     Case("containerd 2 with Docker's file", DOCKERS_FILE + CONTAINERD_2),
+    Case("containerd 1 without a file", "rm -r /etc/containerd; systemctl restart containerd", systems=BOTH),
     Case("the default file of containerd 1", FULL_DEFAULTS, systems=BOTH),
     Case("the default file of containerd 2", CONTAINERD_2 + FULL_DEFAULTS),
 )
 _LOGINS = (
     Case("a shared /home", SHARED_HOME, has_neighbour=True),
-    Case(
-        "a /home in which root cannot write",
-        """
-        cp -a /home/admin /mnt/shared
-        echo '/home /home none bind,ro' >>/etc/fstab
-        echo '/mnt/shared/admin /home/admin none bind' >>/etc/fstab
-        mount -a
-        """,
-    ),
+    Case("a /home that is read-only", "echo '/home /home none bind,ro' >>/etc/fstab; mount /home"),
     Case("sshd's AllowGroups", sshd("AllowGroups sudo"), REFUSED, ("AllowGroups",), BOTH),
     Case("sshd's AllowUsers with a pattern that fits", sshd("AllowUsers admin len*@192.0.2.*")),
     Case(
@@ -203,6 +196,41 @@ _NETWORKS = (
         earlier=prepared_by(options="--network 198.51.100.0/24"),
         names=("198.51.100.0/24",),
     ),
+    Case("ufw with rules that block", UFW + "ufw deny in on eth0", names=("prepend",), systems=BOTH),
+    Case(
+        "ufw with a rule that blocks, prepared by 0.9.0",
+        UFW + "ufw reject from 192.0.0.0/16",
+        earlier=prepared_by("0.9.0"),
+        names=("prepend",),
+    ),
+    Case("ufw that blocks outgoing connections", UFW + "ufw default deny outgoing", REFUSED, ("allow out",)),
+    Case(
+        "rules of the owner's own in nftables",
+        """
+        echo 'table inet lab {
+            chain input { type filter hook input priority 0; policy drop
+                ct state established,related accept; iif lo accept; tcp dport 22 accept
+            }
+        }' >>/etc/nftables.conf
+        systemctl enable --now nftables
+        """,
+        REFUSED,
+        ("10250/tcp", "8472/udp"),
+        remedy="""
+        sed -i '/dport 22/a ip saddr 192.0.2.0/24 tcp dport 10250 accept; ip saddr 192.0.2.0/24 udp dport 8472 accept' \
+            /etc/nftables.conf
+        systemctl reload nftables
+        """,
+    ),
+    Case(
+        "a proxy that sudo passes on, as on Ubuntu",
+        """
+        printf '%s\\n' https_proxy=http://192.0.2.10:3128 no_proxy=localhost,127.0.0.1 >>/etc/environment
+        echo 'session required pam_env.so readenv=1' >>/etc/pam.d/sudo
+        """,
+        names=("Warning", "no_proxy"),
+        remedy="sed -i 's/^no_proxy=.*/&,192.0.2.10/' /etc/environment",
+    ),
     Case("Podman with CNI", PODMAN_WITH_CNI, systems=(DEBIAN_12,)),
 )
 _CONTAINERD = (
@@ -223,6 +251,7 @@ _CONTAINERD = (
     Case("another root in a full file of containerd 2", CONTAINERD_2 + FULL_DEFAULTS + OWN_ROOT, REFUSED, (": root",)),
     Case("another root in Docker's file", DOCKERS_FILE + OWN_ROOT, REFUSED, (": root", "disabled_plugins"), BOTH),
     Case("another root in Debian's file, with containerd 2", CONTAINERD_2 + OWN_ROOT, REFUSED, ("/usr/lib/cni",)),
+    Case("containerd is masked", "systemctl mask containerd", REFUSED, ("unmask",)),
     Case(
         "an edit that containerd has not read",
         f"{FULL_DEFAULTS}sed -i -e '/SystemdCgroup/ s/false/true/' -e 's,/usr/lib/cni,/opt/cni/bin,' {CONFIG}",
@@ -318,8 +347,6 @@ _RELEASES = (
     Case(
         "a home of 0.9.0 that another server has taken",
         SHARED_HOME,
-        LOGIN_FAILS,
-        ("/home/lending",),
         earlier=prepared_by("0.9.0") + "chown -R 12345 /home/lending",
         stays=("/home/lending",),
     ),

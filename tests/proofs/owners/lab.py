@@ -138,7 +138,7 @@ class Lab:
         return inside, outside
 
     def has_firewall(self) -> bool:
-        answers = self.run("LANGUAGE= ufw status 2>&1 || true; systemctl is-active firewalld || true")
+        answers = self.run("LANGUAGE= ufw status 2>&1 || true; systemctl is-active firewalld nftables || true")
         return bool(re.search(r"^(Status: )?active$", answers, re.MULTILINE))
 
     def run_kubeadms_checks(self) -> None:

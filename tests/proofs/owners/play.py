@@ -77,7 +77,7 @@ def _prepare(lab: Lab, case: Case) -> None:
     elif lines_with_a_remedy(answer):
         assert case.names, f"the row does not expect a remedy: {answer[-2000:]}"
         with lab.owner_acts():
-            follow_answer(lab, answer)
+            lab.run(case.remedy) if case.remedy else follow_answer(lab, answer)
     elif case.ends is Ending.LOGIN_FAILS:
         follow_page(lab, answer.rpartition("The cluster's login")[2])
 
@@ -133,8 +133,8 @@ def _undo(lab: Lab, case: Case) -> None:
     state = lab.state()
     for folder in case.stays:
         assert any(line.startswith(f"{folder} ") for line in state), f"{folder} is gone"
-    state = {line for line in state if not line.startswith(case.stays)}
-    _expect_state(*_without_staying_packages(state, lab.owners_state))
+    state, wanted = ({line for line in each if not line.startswith(case.stays)} for each in (state, lab.owners_state))
+    _expect_state(*_without_staying_packages(state, wanted))
 
 
 def _without_staying_packages(state: set[str], wanted: set[str]) -> tuple[set[str], set[str]]:

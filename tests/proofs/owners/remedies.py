@@ -37,9 +37,6 @@ def follow_page(lab: Lab, answer: str) -> None:
     rows = re.findall(r"^\| (`.*?) \| (.*) \|$", section, re.MULTILINE)
     [remedy] = [text for signs, text in rows if any(sign in answer for sign in re.findall("`(.*?)`", signs))]
     quoted = re.findall("`(.*?)`", remedy.replace(r"\|", "|"))
-    if "command=undo" in remedy:
-        lab.admin.undo()
-        return
     with lab.owner_acts():
         if remedy.startswith("Run "):
             lab.run(quoted[0])

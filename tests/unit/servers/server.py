@@ -31,7 +31,7 @@ _POD = "default_job_0b7e6c1a-52d4-4f0e-9c3b-7a1d2e8f4c55"
 _VERSIONS = ("1.34.2", "1.34.3", "1.35.0")
 _TOOLS = (
     "apt-mark awk basename cat chmod cmp cp cut date find flock grep head ln ls mkdir paste readlink rm rmdir "
-    "sed sh sha256sum sort stat tac tail timeout touch tr xargs"
+    "sed sh sha256sum sort stat tac tail test timeout touch tr xargs"
 )
 _ONE_LINERS = {
     "id": '[ "$1" = -u ] && echo 0 || sed -n "s/:.*[:,]lending$//p" "$ROOT/etc/group"',
@@ -43,11 +43,11 @@ _ONE_LINERS = {
     "usermod": 'exec useradd "$@"',
     "containerd": f'exec {sys.executable} -I -S {Path(__file__).with_name("containerd_config.py")} "$@"',
     "userdel": 'may-be-killed; sed -i /^lending:/d "$ROOT/etc/passwd"',
-    "runuser": 'grep -q "^lending " "$ROOT/etc/sudoers.d/lending"',
+    "runuser": 'shift 3; [ "$1" = sudo ] || exec "$@"; grep -q "^lending " "$ROOT/etc/sudoers.d/lending"',
     "visudo": '! grep -q "^Defaults " "$3"',
     "pgrep": 'test -e "$ROOT/run/user/$2"',
     "mountpoint": 'grep -qsx -- "${2#"$ROOT"}" "$ROOT/run/mounts"',
-    "ip": '[ "$2" != get ] || echo "$3 dev eth0 src 192.0.2.41"',
+    "ip": 'case $* in *get*) echo "$3 dev eth0" ;; *default) cat "$ROOT/run/default-route" ;; esac',
     "iptables": 'cat "$ROOT/run/iptables"',
     "modprobe": '[ "$1" = --dry-run ] || touch "$ROOT/proc/sys/net/bridge/bridge-nf-call-iptables"',
     "sysctl": 'echo 1 >"$ROOT/proc/sys/net/ipv4/ip_forward"',
@@ -72,6 +72,7 @@ _FILES = {
     "/run/active/containerd": DOCKERS_CONFIG,
     "/run/active/docker": "",
     "/run/active/ufw": "",
+    "/run/default-route": "default via 192.0.2.1 dev eth0\n",
     "/run/firewalld": "",
     "/run/iptables": "-P FORWARD DROP\n",
     "/run/journal": "",

@@ -114,6 +114,57 @@ def test_a_pod_range_in_another_zone_of_firewalld_is_refused(server):
     server.refuses("apply", POD_RANGE, naming="internal")
 
 
+@pytest.mark.parametrize("release", [None, "0.9.0"])
+@pytest.mark.parametrize(
+    ("rule", "blocks"),
+    [
+        ("limit 22/tcp", True),
+        ("deny in on eth0 comment 'from the campus'", True),
+        ("reject from 192.0.0.0/16", True),
+        ("deny from 192.0.2.66", False),
+        ("deny from 198.51.100.0/24", False),
+        ("deny out 25/tcp", False),
+    ],
+)
+def test_the_rules_of_ufw_come_before_those_that_could_block_the_cluster(server, release, rule, blocks):
+    server.write("/etc/ufw/rules", f"{OWNERS_RULE}{rule}\n")
+    if release:
+        server.prepare_as(release)
+    server.succeed("apply")
+    rules = server.read("/etc/ufw/rules").splitlines()
+    assert (len(rules), rules[-1] == rule) == (4, blocks)
+    assert "Doing" not in server.succeed("apply")
+
+
+def test_a_ufw_that_blocks_outgoing_connections_is_refused_until_the_remedy_is_followed(server):
+    server.write("/etc/ufw/defaults", "Default: deny (incoming), deny (outgoing), deny (routed)\n")
+    server.shell("ufw allow out 443/tcp")
+    server.shell(re.search("run '(.*)'", server.refuses("apply", naming="192.0.2.0/24"))[1])
+    server.succeed("check")
+
+
+@pytest.mark.parametrize(
+    ("rules", "accepted"),
+    [
+        ("-P INPUT DROP\n-A INPUT -p tcp --dport 10250 -j ACCEPT", False),
+        ("-A INPUT -s 192.0.2.0/24 -p tcp --dport 22 -j ACCEPT\n-A INPUT -j REJECT", False),
+        ("-P INPUT DROP\n-A INPUT -s 192.0.2.0/24 -j ACCEPT", True),
+        ("-P INPUT DROP\n-A INPUT -p tcp --dport 10250 -j ACCEPT\n-A INPUT -p udp --dport 8472 -j ACCEPT", True),
+        ("-P INPUT ACCEPT\n-A INPUT -s 198.51.100.7 -j DROP", True),
+    ],
+)
+def test_another_firewall_has_to_name_the_cluster_if_it_drops_the_rest(server, rules, accepted):
+    server.path("/run/active/ufw").unlink()
+    server.write("/run/iptables", f"{rules}\n")
+    server.succeed("check") if accepted else server.refuses("apply", naming="8472/udp")
+
+
+def test_a_server_without_a_default_route_gets_a_warning(server):
+    assert "Warning" not in server.succeed("check")
+    server.write("/run/default-route", "")
+    assert "Warning" in server.succeed("check")
+
+
 def test_ufw_is_found_in_any_language(server):
     server.environment["LANGUAGE"] = "fr_FR:fr"
     server.succeed("apply")

@@ -94,7 +94,6 @@ class Checkout:
             "PATH": f"{self.home}/bin:{Path(sys.executable).parent}:{os.defpath}",
             "LC_ALL": "C.UTF-8",
             "ANSIBLE_SSH_TRANSFER_METHOD": "piped",
-            "ANSIBLE_REMOTE_TMP": f"{self.home}/remote",
             # The playbook has to overrule it.
             "ANSIBLE_HOST_KEY_CHECKING": "false",
         }
@@ -184,6 +183,28 @@ def test_a_run_without_a_login_says_so(checkout, cause):
     code, _, output = checkout.play()
     [verdict] = re.findall(r"No login was tried.*", output)
     assert (code, cause in verdict, PREPARED in output) == (0, True, False), output
+
+
+def test_a_port_that_only_the_administrators_ssh_knows_fails_the_login(checkout):
+    checkout.list_host()
+    checkout.list_host(infrastructure={"address": "192.0.2.42", "port": 2222})
+    write_file(checkout.home / "bin/ss", "#!/bin/sh\n")
+    for address in ("192.0.2.41", "192.0.2.42"):
+        with (checkout.home / address).open("a") as environment:
+            environment.write(f"export SSH_CONNECTION='192.0.2.10 40000 {address} 2222'\n")
+    _, hosts, output = checkout.play()
+    assert (hosts, "port: 2222" in output) == ({"lab-1": ["changed", "failed"], "lab-2": ["changed"]}, True), output
+
+
+@pytest.mark.parametrize(("missing", "naming"), [("key", "lab-key.pub"), ("version", "preparation.yaml")])
+def test_a_missing_key_or_version_is_named_and_stops_everything(checkout, missing, naming):
+    checkout.list_host()
+    write_file(checkout.home / "bin/kubectl", "#!/bin/sh\nexit 1\n")
+    if missing == "key":
+        (checkout.home / "lab-key.pub").unlink()
+    code, hosts, output = checkout.play()
+    *_, last_failure = re.findall(r"^fatal: .*", output, re.MULTILINE)
+    assert (code, hosts, naming in last_failure) == (2, {}, True), output
 
 
 def test_limit_is_refused_and_does_not_pass_for_a_run(checkout):

@@ -64,6 +64,12 @@ def test_a_server_that_lacks_something(server, path, options, naming):
     server.refuses("apply", *options, naming=naming)
 
 
+def test_a_containerd_without_a_service(server):
+    server.shell("systemctl disable containerd")
+    server.path("/lib/systemd/system/containerd.service").unlink()
+    server.refuses("apply", naming="service")
+
+
 def test_one_run_names_all_causes_and_no_password(server):
     server.write(
         CONFIG, 'version = 2\n[plugins."io.containerd.grpc.v1.cri".registry.configs.lab.auth]\npassword = "hunter2"\n'
