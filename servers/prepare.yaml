@@ -129,7 +129,7 @@
         - name: Log in as the cluster will
           ansible.builtin.raw: >-
             {% if not port_is_listed | bool %}
-            port=${SSH_CONNECTION##* }; [ "${port:-22}" = 22 ] || ss -Hltn sport = :22 | grep -q . ||
+            port=${SSH_CONNECTION##* }; [ "${port:-22}" = 22 ] || ss -Hltn sport = :22 | grep -qvE ' (127[.]|.::1.:)' ||
             { echo "sshd does not have port 22. Add port: $port after the address in the list"; exit; };
             {% endif %}
             sudo -n -l >/dev/null && sudo -n -- "${SHELL:-sh}" -c 'echo "$SUDO_USER is $(id -un)"'

@@ -12,6 +12,7 @@ from pathlib import Path
 
 import testguest.image
 import testhosts
+import testservers
 from controlplane.versions import cache_root
 from fivespot import __version__
 from release.programs import REPOSITORY, ReleaseError, require, run, say
@@ -40,7 +41,7 @@ def require_machine(steps: Collection[Step]) -> None:
         raise ReleaseError(reason)
     if "prove" in recipes:
         require("buildah", "gpg", "podman", "runc", "skopeo")
-        if reason := testguest.image.unavailable():
+        if reason := testguest.image.unavailable() or testservers.unavailable():
             raise ReleaseError(reason)
     if any(step.on_image_python for step in steps):
         image_python()

@@ -196,20 +196,25 @@ _NETWORKS = (
         earlier=prepared_by(options="--network 198.51.100.0/24"),
         names=("198.51.100.0/24",),
     ),
-    Case("ufw with rules that block", UFW + "ufw deny in on eth0", names=("prepend",), systems=BOTH),
+    Case("ufw with a rule that blocks", UFW + "ufw deny in on eth0", REFUSED, ("deny in on eth0",), BOTH),
+    Case(
+        "ufw with rules that do not block",
+        UFW + "ufw deny 3306/tcp; ufw limit ssh; ufw deny in on eth1; ufw deny from 192.0.2.66; ufw deny out 25",
+    ),
     Case(
         "ufw with a rule that blocks, prepared by 0.9.0",
         UFW + "ufw reject from 192.0.0.0/16",
         earlier=prepared_by("0.9.0"),
-        names=("prepend",),
+        names=("Warning", "reject from 192.0.0.0/16"),
     ),
     Case("ufw that blocks outgoing connections", UFW + "ufw default deny outgoing", REFUSED, ("allow out",)),
     Case(
         "rules of the owner's own in nftables",
         """
         echo 'table inet lab {
-            chain input { type filter hook input priority 0; policy drop
+            chain input { type filter hook input priority 0
                 ct state established,related accept; iif lo accept; tcp dport 22 accept
+                counter reject
             }
         }' >>/etc/nftables.conf
         systemctl enable --now nftables
@@ -220,6 +225,17 @@ _NETWORKS = (
         sed -i '/dport 22/a ip saddr 192.0.2.0/24 tcp dport 10250 accept; ip saddr 192.0.2.0/24 udp dport 8472 accept' \
             /etc/nftables.conf
         systemctl reload nftables
+        """,
+    ),
+    Case(
+        "rules of the owner's own that admit the campus",
+        """
+        echo 'table inet lab {
+            chain input { type filter hook input priority 0; policy drop
+                ct state established,related accept; iif lo accept; ip saddr 192.0.0.0/16 accept
+            }
+        }' >>/etc/nftables.conf
+        systemctl enable --now nftables
         """,
     ),
     Case(
@@ -299,8 +315,8 @@ _UNDO = (
     Case(
         "logs and images in the kubelet's places",
         """
-        mkdir -p /var/log/containers/nginx /var/log/pods/shop
-        echo mine | tee /var/log/containers/nginx/access.log /var/log/pods/shop/0.log
+        mkdir -p /var/log/containers/nginx /var/log/pods/web_db_1
+        echo mine | tee /var/log/containers/nginx/access.log /var/log/pods/web_db_1/0.log
         ctr --namespace k8s.io images import --no-unpack /mnt/programs/image.tar
         ctr --namespace k8s.io images tag localhost/busybox:test localhost/mine:1
         ctr --namespace k8s.io images remove localhost/busybox:test

@@ -22,13 +22,14 @@ _FUNCTIONS = """
 export DEBIAN_FRONTEND=noninteractive
 install_packages() { apt-get update -qq && apt-get install -qq --no-install-recommends "$@" >/dev/null; }
 """
-# useradd and firewalld keep the last version of a file beside it. firewalld is asked for its zones, because it copies
-# a zone's file to /etc with the first rule.
+# useradd keeps the last version of a file beside it. The firewalls are asked for their rules, because the files that
+# store them depend on the order of changes.
 _STATE = """
 cd /
 list() {
     find etc home opt srv usr/local var/log/containers var/log/pods var/lib/kubelet var/lib/lending \
-        var/lib/fivespot-prepare \\( -path home/admin -o -path 'etc/firewalld/zones/*' -o -name '*-' \\) -prune -o "$@"
+        var/lib/fivespot-prepare \\( -path home/admin -o -name '*-' \
+        -o -path 'etc/firewalld/zones/*' -o -path 'etc/ufw/user*.rules*' \\) -prune -o "$@"
 }
 {
     list -printf '/%p %y %m %U:%G %l\\n'

@@ -36,7 +36,7 @@ def follow_page(lab: Lab, answer: str) -> None:
     section = _PAGE.read_text().partition("## If the login fails")[2].partition("\n## ")[0]
     rows = re.findall(r"^\| (`.*?) \| (.*) \|$", section, re.MULTILINE)
     [remedy] = [text for signs, text in rows if any(sign in answer for sign in re.findall("`(.*?)`", signs))]
-    quoted = re.findall("`(.*?)`", remedy.replace(r"\|", "|"))
+    quoted = re.findall("`(.*?)`", remedy)
     with lab.owner_acts():
         if remedy.startswith("Run "):
             lab.run(quoted[0])
@@ -45,11 +45,11 @@ def follow_page(lab: Lab, answer: str) -> None:
         else:
             assert "in front of the command that prints" in remedy, f"cannot follow: {remedy}"
             *files, guard = quoted
-            lab.run(f"sed -i 's/^echo /{guard} &/' {' '.join(files)} || true")
+            lab.run(f"sed -i 's/^echo /{re.escape(guard)} &/' {' '.join(files)} || true")
 
 
 def _follow(lab: Lab, line: str) -> None:
-    if found := re.search(r"(?:[Rr]un|sessions with) '(.*)'|run: (.*)", line):
+    if found := re.search(r"(?:[Rr]un|sessions with) '([^']*)'|run: (.*)", line):
         lab.run(found[1] or found[2])
     elif found := re.search(r"end (\S+) with the lines '(.*)' and '(.*)', and reload sshd", line):
         _end_sshd_config(lab, *found.groups())

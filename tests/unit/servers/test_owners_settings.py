@@ -97,6 +97,7 @@ def test_a_prepared_server_gets_only_a_warning_about_forwarding(server):
         ("work interface eth0\nexternal interface eth1\n", {"work"}),
         ("internal source 192.0.0.0/8\nhome source 198.51.100.0/24\n", {"internal", "public"}),
         ("internal source 192.0.2.64/26\ndrop source 192.0.2.66\n", {"internal", "public"}),
+        ("trusted source 192.0.0.0/16\n", {"public"}),
         ("work source ipset:lab\nblock source ipset:scanners\n", {"work", "public"}),
     ],
 )
@@ -114,33 +115,32 @@ def test_a_pod_range_in_another_zone_of_firewalld_is_refused(server):
     server.refuses("apply", POD_RANGE, naming="internal")
 
 
-@pytest.mark.parametrize("release", [None, "0.9.0"])
 @pytest.mark.parametrize(
-    ("rule", "blocks"),
-    [
-        ("limit 22/tcp", True),
-        ("deny in on eth0 comment 'from the campus'", True),
-        ("reject from 192.0.0.0/16", True),
-        ("deny from 192.0.2.66", False),
-        ("deny from 198.51.100.0/24", False),
-        ("deny out 25/tcp", False),
-    ],
+    "rule",
+    ["deny in on eth0 comment 'from the campus'", "reject from 192.0.0.0/16", "deny 8000:11000/tcp", "deny log 8472"],
 )
-def test_the_rules_of_ufw_come_before_those_that_could_block_the_cluster(server, release, rule, blocks):
-    server.write("/etc/ufw/rules", f"{OWNERS_RULE}{rule}\n")
-    if release:
-        server.prepare_as(release)
+def test_a_rule_of_ufw_that_blocks_the_cluster_is_refused_and_the_remedy_keeps_the_owners_bans(server, rule):
+    server.write("/etc/ufw/rules", f"deny from 192.0.2.66\n{OWNERS_RULE}{rule}\n")
+    server.shell("\n".join(re.findall("run '(.*)'", server.refuses("apply", naming=rule.partition(" comment")[0]))))
+    assert "Warning" not in server.succeed("apply")
+    assert server.read("/etc/ufw/rules").startswith("deny from 192.0.2.66\n")
+
+
+def test_rules_of_ufw_that_do_not_concern_the_cluster_are_accepted(server):
+    harmless = (
+        "limit OpenSSH\ndeny 22\ndeny 3306/tcp\ndeny 8472/tcp\ndeny in on eth1\ndeny from 192.0.2.66\ndeny out 8472\n"
+        "deny Samba\nroute deny in on eth0\ndeny to 203.0.113.5\nallow from 192.0.0.0/8\ndeny in on eth0\n"
+    )
+    server.write("/etc/ufw/rules", harmless)
     server.succeed("apply")
-    rules = server.read("/etc/ufw/rules").splitlines()
-    assert (len(rules), rules[-1] == rule) == (4, blocks)
-    assert "Doing" not in server.succeed("apply")
+    assert server.read("/etc/ufw/rules").startswith(harmless)
 
 
 def test_a_ufw_that_blocks_outgoing_connections_is_refused_until_the_remedy_is_followed(server):
     server.write("/etc/ufw/defaults", "Default: deny (incoming), deny (outgoing), deny (routed)\n")
-    server.shell("ufw allow out 443/tcp")
+    server.shell("ufw allow out 443/tcp; ufw allow out on tun0")
     server.shell(re.search("run '(.*)'", server.refuses("apply", naming="192.0.2.0/24"))[1])
-    server.succeed("check")
+    server.succeed("check", "--network=192.0.2.128/25")
 
 
 @pytest.mark.parametrize(
@@ -148,7 +148,11 @@ def test_a_ufw_that_blocks_outgoing_connections_is_refused_until_the_remedy_is_f
     [
         ("-P INPUT DROP\n-A INPUT -p tcp --dport 10250 -j ACCEPT", False),
         ("-A INPUT -s 192.0.2.0/24 -p tcp --dport 22 -j ACCEPT\n-A INPUT -j REJECT", False),
-        ("-P INPUT DROP\n-A INPUT -s 192.0.2.0/24 -j ACCEPT", True),
+        ("-P INPUT DROP\n-A INPUT -i lo -j ACCEPT\n-A INPUT -s 198.51.100.0/24 -j ACCEPT\n-A FORWARD -j ACCEPT", False),
+        ("chain in {\ntype filter hook input priority filter; policy accept;\ntcp dport 22 accept\ndrop\n}", False),
+        ("chain in {\ntype filter hook input priority 0; policy drop;\nth dport { 22, 8000-11000 } accept\n}", True),
+        ("-P INPUT DROP\n-A INPUT -s 192.0.0.0/16 -m comment --comment lab -j ACCEPT", True),
+        ("-P INPUT DROP\n-A INPUT -i eth0 -j ACCEPT", True),
         ("-P INPUT DROP\n-A INPUT -p tcp --dport 10250 -j ACCEPT\n-A INPUT -p udp --dport 8472 -j ACCEPT", True),
         ("-P INPUT ACCEPT\n-A INPUT -s 198.51.100.7 -j DROP", True),
     ],

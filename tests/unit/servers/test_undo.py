@@ -121,7 +121,7 @@ def test_without_a_record_firewalld_keeps_the_rule_for_ssh(server):
     [
         "/var/log/containers/nginx/access.log",
         "/var/log/containers/shop.log",
-        "/var/log/pods/my_own_logs/0.log",
+        "/var/log/pods/shop_backup_2024/0.log",
         "/var/lib/containerd/images/mine",
     ],
 )
