@@ -41,12 +41,14 @@ class Route(NamedTuple):
 
     :param key: root can log in with it.
     :param enter: the start of a command that runs on the administrator's computer.
+    :param options: further options for Ansible's ssh.
     """
 
     key: Path
     address: str
     port: int = 22
     enter: Sequence[str] = ()
+    options: str = ""
 
 
 class Administrator:
@@ -114,8 +116,8 @@ class Administrator:
             "HOME": str(self.home),
             "PATH": f"{Path(sys.executable).parent}{os.pathsep}{os.defpath}",
             "LC_ALL": "C.UTF-8",
-            # Without ControlPersist, no ssh outlives the proof.
-            "ANSIBLE_SSH_ARGS": self._ssh_options,
+            # This replaces Ansible's default, with which an ssh would outlive the proof by a minute.
+            "ANSIBLE_SSH_ARGS": f"{self._ssh_options} {self._route.options}",
             "ANSIBLE_PRIVATE_KEY_FILE": str(self._route.key),
             "ANSIBLE_TIMEOUT": "120",
         }

@@ -86,6 +86,8 @@ kubernetesVersion: v{KUBELET}
 END
 KUBEADM_INIT_DRYRUN_DIR=/run kubeadm init phase preflight --dry-run --config=/run/kubeadm.yaml
 """
+# Ansible does so by default. The cluster's login must not use that connection, and ufw's "limit" counts each new one.
+_SHARED_CONNECTION = "-o ControlMaster=auto -o ControlPersist=1s"
 _ROOTS_KEY = "mkdir -p ~/.ssh; cp /mnt/checkout/admin-key.pub ~/.ssh/authorized_keys"
 
 
@@ -98,7 +100,8 @@ class Lab:
         self._site, self.server = site, server
         run_program("ssh-keygen", "-q", "-t", "ed25519", "-N", "", "-f", home / "admin-key")
         server.run(_ROOTS_KEY)
-        self.admin = Administrator(home, server, Route(home / "admin-key", server.address, enter=site.enter))
+        route = Route(home / "admin-key", server.address, enter=site.enter, options=_SHARED_CONNECTION)
+        self.admin = Administrator(home, server, route)
         self.admin.write_lab(LAB.replace("name: lab-1", f"name: {server.name}"))
         self.admin.add_setting(f"repository: {repository('current')}")
         self.admin.accept_host_key()
