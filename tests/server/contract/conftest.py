@@ -5,6 +5,7 @@ from __future__ import annotations
 import contextlib
 import secrets
 from collections.abc import Callable, Iterator
+from functools import partial
 from typing import Any, cast
 
 import pytest
@@ -114,4 +115,4 @@ def rig(api: Api, namespace: str, provider: ProviderKind, manager: ManagerProces
     provider.create(namespace, active=False)
     # Otherwise the manager may see the first machine before the verdict, and report that.
     caught_up(manager, api.get(provider.api_version, provider.kind, "hours", namespace))
-    return Rig(api, namespace, provider=provider)
+    return Rig(api, namespace, provider=provider, wait_cached=partial(caught_up, manager))

@@ -9,12 +9,13 @@ from typing import Any
 import pytest
 
 from controlplane import ControlPlane
+from controlplane.audit import select
 from harness import MANAGER_USER, ManagerProcess, install
 from harness.providers import ProviderKind
 from support import eventually, make_namespace
 from support.machines import MACHINE, bootstrap, infrastructure
 from support.measurements import log_bodies
-from support.rig import INFRASTRUCTURE, MACHINES, Rig
+from support.rig import INFRASTRUCTURE, Rig
 
 MARK = "S3cr3tMarker"
 """A marker in every credential, which must not appear in any output."""
@@ -70,6 +71,10 @@ CHOOSY: dict[str, Any] = {
 """A kind that refuses the credentials that it is given: the API server quotes them in its answer."""
 
 
+def version_demanded(deletion: dict[str, Any]) -> int:
+    return int(deletion["requestObject"]["preconditions"]["resourceVersion"])
+
+
 @pytest.mark.contract("B4.8")
 def test_what_an_embedded_spec_holds_is_reported_nowhere(
     own_control_plane: Callable[..., ControlPlane], monkeypatch: pytest.MonkeyPatch
@@ -120,7 +125,7 @@ def test_what_an_embedded_spec_holds_is_reported_nowhere(
         # Cover the other messages too: shutdown, template edits, replacement.
         rig.edit(infrastructureSpec=infrastructure(spec={**INFRASTRUCTURE_SPEC, "more": f"{MARK}-more"}))
         rig.wait_condition("UpToDate", "False")
-        rig.hold_machine()
+        held = rig.hold_machine()["metadata"]
         rig.active(False)
         rig.wait_phase("ShuttingDown")
         seen = [manager.debug(view) for view in ("plans", "queues", "informers", "tasks")]
@@ -148,7 +153,9 @@ def test_what_an_embedded_spec_holds_is_reported_nowhere(
         assert set(body) == {"metadata", "status"}
         assert set(body["metadata"]) == {"uid", "resourceVersion"}, "a patch that arrives late must fail"
     assert not [e for e in bodies if MARK in json.dumps(e)]
-    deletes = [e for e in plane.audit() if e["user"]["username"] == MANAGER_USER and e["verb"] == "delete"]
-    machines = [e for e in deletes if e["objectRef"]["resource"] == MACHINES[1].lower() + "s"]
-    assert len(machines) == 1
-    assert all(e["requestObject"]["preconditions"].get("uid") for e in machines), "never by name alone"
+    # B5.2: a deletion conflicts if the manager has not yet seen that the finalizer was added or removed.
+    deletions = select(plane.audit(), user=MANAGER_USER, verbs="delete", resource="machines")
+    *conflicts, accepted = deletions
+    assert [e["responseStatus"]["code"] for e in deletions] == [409] * len(conflicts) + [200]
+    assert all(e["requestObject"]["preconditions"]["uid"] == held["uid"] for e in deletions), "never by name alone"
+    assert all(version_demanded(e) < version_demanded(accepted) for e in conflicts), "only a change excuses a repeat"

@@ -59,6 +59,8 @@ class Rig(Handle):
     family: KindFamily | None = None
     """The simulated kinds under a Cluster API; None for the stand-ins, with which the test plays Cluster API."""
     machines: tuple[str, str] = MACHINES
+    wait_cached: Callable[[Json], None] | None = None
+    """Waits until the manager's cache has this version of an object."""
 
     # In memory only.
     system: EmbeddedSystem | None = None
@@ -153,9 +155,16 @@ class Rig(Handle):
     def pause_cluster(self, *, on: bool) -> None:
         self.of((self.machines[0], "Cluster"), "prod").edit(paused=on)
 
-    def hold_machine(self) -> None:
-        """Put Cluster API's finalizer on the Machine: it then stays, deleting, until :meth:`let_machine_go`."""
-        self.of(self.machines).patch(metadata={"finalizers": ["machine.cluster.x-k8s.io"]})
+    def hold_machine(self) -> Json:
+        """Put Cluster API's finalizer on the Machine: it then stays, deleting, until :meth:`let_machine_go`.
+
+        Until the manager has seen this change, its writes to the Machine conflict and are repeated. Only a rig with
+        ``wait_cached`` waits for that.
+        """
+        held = self.of(self.machines).patch(metadata={"finalizers": ["machine.cluster.x-k8s.io"]})
+        if self.wait_cached is not None:
+            self.wait_cached(held)
+        return held
 
     def let_machine_go(self) -> None:
         """Remove the Machine's finalizer, as Cluster API does once the machine is drained and gone."""
