@@ -36,14 +36,15 @@ from fivespot.testing.system import EmbeddedSystem
 from harness import MANIFESTS, ManagerProcess, install
 from harness.providers import provider_crd
 from release.programs import HELM, ReleaseError, run
-from simulation.fleet import SCHEDULED_MACHINES
-from simulation.lab import hosts, manifest, running_lab, template
-from simulation.pools import capacity_rig
+from simulation.witness import running_lab
 from support import eventually, flux, make_namespace
 from support.capacities import POOLS, TIDE, pool, pool_crd, scaling
 from support.doc_pages import manifests_of
+from support.fleet import SCHEDULED_MACHINES
 from support.kind_pages import page_of
+from support.lab import hosts, manifest, template
 from support.machines import MACHINE, SCHEDULE, machine, schedule
+from support.pools import capacity_rig
 from support.rig import BOOTSTRAP, MACHINES, Rig
 from support.schedule_kinds import body
 from support.statuses import random_status

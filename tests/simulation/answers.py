@@ -25,9 +25,9 @@ from fivespot.testing.faults import Fail, Fault, HalfOpen, RequestInfo, Reset, R
 from fivespot.testing.faults.streams import close
 from fivespot.testing.system import EmbeddedSystem
 from fivespot.testing.virtual_time import run_virtual
+from support.fleet import SCHEDULED_MACHINES, SWITCHES, add_machine, add_switch, turn
 
 from .checker import Checker
-from .fleet import SCHEDULED_MACHINES, SWITCHES, add_machine, add_switch, turn
 from .histories import LAG
 
 __all__ = ["ANSWERS", "FALSE_NOT_FOUND", "PLANS", "Case", "OfManagers", "Site", "cases", "cases_of", "play"]

@@ -35,9 +35,9 @@ from fivespot.ui.outlook import outlook
 from fivespot.ui.rows import schedule_row
 from fivespot.views.explanation.explain import explain
 from fivespot.views.explanation.judge import judge
+from support.fleet import SCHEDULED_MACHINES, add_machine
 from support.schedule_kinds import MANUAL, Schedules, body, composite, daily, key_of, mirror, ref, switch
 
-from .fleet import SCHEDULED_MACHINES, add_machine
 from .managers import Managers
 
 START = datetime(2026, 1, 5, tzinfo=UTC)

@@ -20,9 +20,9 @@ from fivespot.runtime import Resource
 from fivespot.testing.clusterapi.core import MACHINES
 from fivespot.testing.faults import RequestInfo
 from fivespot.testing.system import EmbeddedSystem
+from support.fleet import HOSTILE_NAMESPACE, SCHEDULED_MACHINES
 
 from .end_state import overdue, unsettled
-from .fleet import HOSTILE_NAMESPACE, SCHEDULED_MACHINES
 from .histories import LAG, Moment
 from .invariants import Invariant
 from .reference import ReferenceModel, controller

@@ -5,7 +5,8 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import Any
 
-from .fleet import SCHEDULED_MACHINES
+from support.fleet import SCHEDULED_MACHINES
+
 from .histories import PROMPT
 from .reference import ReferenceModel, condition
 

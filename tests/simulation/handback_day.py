@@ -25,8 +25,8 @@ from fivespot.testing.faults import Fail, Rule
 from fivespot.testing.system import EmbeddedSystem
 from fivespot.testing.virtual_time import run_virtual
 from harness.providers import provider_crd
+from support.fleet import SCHEDULED_MACHINES, SCHEDULES, SWITCHES, add_machine, add_schedule
 
-from .fleet import SCHEDULED_MACHINES, SCHEDULES, SWITCHES, add_machine, add_schedule
 from .handback_plan import END, draw_day, draw_work
 from .handback_rules import Life, Notes, judge
 from .histories import History

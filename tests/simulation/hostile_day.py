@@ -12,9 +12,9 @@ from fivespot.apiserver import ApiRequest, ApiResponse, Handler
 from fivespot.runtime import Key, merge_patch
 from fivespot.testing.faults import Fault, Rule
 from fivespot.testing.faults.streams import EditedStream
+from support.fleet import HOSTILE_NAMESPACE, SCHEDULED_MACHINES, SWITCHES, add_machine
 
 from .answers import ANSWERS, FALSE_NOT_FOUND, OfManagers
-from .fleet import HOSTILE_NAMESPACE, SCHEDULED_MACHINES, SWITCHES, add_machine
 from .random_day import RandomDay, Step
 
 __all__ = ["HostileDay"]

@@ -8,8 +8,8 @@ from contextlib import contextmanager, suppress
 from fivespot.controllers.scheduledmachineset import SETS
 from fivespot.runtime import AlreadyExistsError, Key, NotFoundError, merge_patch
 from fivespot.testing.clusterapi.core import MACHINES
+from support.fleet import SCHEDULED_MACHINES
 
-from .fleet import SCHEDULED_MACHINES
 from .life_objects import FAMILY, KINDS
 
 __all__ = ["Backup"]

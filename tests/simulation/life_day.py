@@ -30,8 +30,8 @@ from fivespot.testing.faults import Latency, Rule
 from fivespot.testing.system import EmbeddedSystem
 from fivespot.testing.virtual_time import run_virtual
 from harness.providers import provider_crd
+from support.fleet import SCHEDULED_MACHINES
 
-from .fleet import SCHEDULED_MACHINES
 from .life_backup import Backup
 from .life_notes import Notes, Stop
 from .life_objects import FAMILY, KINDS, PLAYED, START, host, instant, manifest, schedules, set_of

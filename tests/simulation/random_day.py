@@ -28,12 +28,12 @@ from fivespot.testing.clusterapi.core import CLUSTERS, MACHINES
 from fivespot.testing.faults import Fail, Rule
 from fivespot.testing.system import EmbeddedSystem
 from fivespot.testing.virtual_time import VirtualTimeLoop, run_virtual
+from support.fleet import SCHEDULED_MACHINES, SCHEDULES, SWITCHES, add_machine, add_schedule, add_switch
 from support.pausable import PausableLoop
 
 from .checker import Checker
 from .day_cluster import RandomDayCluster
 from .faults import random_faults
-from .fleet import SCHEDULED_MACHINES, SCHEDULES, SWITCHES, add_machine, add_schedule, add_switch
 from .invariants import Invariant
 from .managers import Managers
 

@@ -11,8 +11,8 @@ from fivespot.api import names
 from fivespot.runtime import Resource
 from fivespot.testing.clusterapi.core import CLUSTERS, MACHINES
 from fivespot.testing.system import EmbeddedSystem
+from support.fleet import HOSTILE_NAMESPACE, SCHEDULED_MACHINES
 
-from .fleet import HOSTILE_NAMESPACE, SCHEDULED_MACHINES
 from .histories import LAG, PROMPT, History, MachineHistory, Moment
 from .schedules import edges, verdict_of
 

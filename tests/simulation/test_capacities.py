@@ -25,10 +25,9 @@ from fivespot.runtime.objects import rfc3339
 from fivespot.testing.faults import Cut, Fail, Latency, Reset, Rule
 from support.capacities import MAX_SIZE, MIN_SIZE, POOLS, RANGES, VM_POOLS, owning, pool, pool_crd, scaling
 from support.machines import machine
+from support.pools import TIDES, replicas_of, running, shown, world
 from support.rig import is_deleting
 from support.sweeps import one_then_long
-
-from .pools import TIDES, replicas_of, running, shown, world
 
 pytestmark = pytest.mark.virtual_time
 

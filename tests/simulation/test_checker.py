@@ -16,10 +16,10 @@ from fivespot.runtime import Key, merge_patch
 from fivespot.testing.cluster import EmbeddedCluster
 from fivespot.testing.clusterapi.core import MACHINES
 from fivespot.testing.system import EmbeddedSystem
+from support.fleet import SCHEDULED_MACHINES, add_machine, add_switch
 from support.sweeps import one_then_long
 
 from .checker import Checker
-from .fleet import SCHEDULED_MACHINES, add_machine, add_switch
 from .histories import LAG
 from .invariants import Invariant
 from .mutants import MUTANTS, a_counted_machine_is_replaced_at_once

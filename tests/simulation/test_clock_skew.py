@@ -14,8 +14,7 @@ from fivespot.runtime.clock import LoopClock
 from fivespot.testing.cluster import START, EmbeddedCluster
 from fivespot.testing.faults import Rule
 from fivespot.testing.system import EmbeddedSystem
-
-from .fleet import SCHEDULES, add_machine, add_schedule, counts
+from support.fleet import SCHEDULES, add_machine, add_schedule, counts
 
 EVENTS = Resource("events.k8s.io", "v1", "events", "Event")
 

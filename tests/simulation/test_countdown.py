@@ -18,9 +18,10 @@ from fivespot.testing.clusterapi.core import CLUSTERS, MACHINES
 from fivespot.testing.clusterapi.workload import NODES
 from fivespot.testing.faults import Fail, Latency, Rule
 from fivespot.testing.system import EmbeddedSystem
+from support.fleet import SCHEDULED_MACHINES, SCHEDULES, SWITCHES, add_machine, add_schedule, add_switch, counts, turn
+from support.lab import hosts
 
-from .fleet import SCHEDULED_MACHINES, SCHEDULES, SWITCHES, add_machine, add_schedule, add_switch, counts, turn
-from .lab import hosts, running_lab
+from .witness import running_lab
 
 pytestmark = pytest.mark.virtual_time
 

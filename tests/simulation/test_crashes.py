@@ -12,9 +12,9 @@ from fivespot.runtime import Key, merge_patch
 from fivespot.testing.cluster import EmbeddedCluster
 from fivespot.testing.system import EmbeddedSystem
 from fivespot.testing.virtual_time import run_virtual
+from support.fleet import SCHEDULED_MACHINES, add_machine, add_switch, turn
 
 from .checker import Checker
-from .fleet import SCHEDULED_MACHINES, add_machine, add_switch, turn
 from .managers import Managers
 
 _STEP = 5.0

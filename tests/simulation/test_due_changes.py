@@ -20,10 +20,9 @@ from fivespot.testing.virtual_time import run_virtual
 from fivespot.views.explanation.explain import explain
 from fivespot.views.explanation.judge import judge
 from harness.providers import provider_crd
+from support.fleet import SCHEDULED_MACHINES, add_machine, counts
 from support.rows import lending_row
 from support.schedule_kinds import body
-
-from .fleet import SCHEDULED_MACHINES, add_machine, counts
 
 TIDES = shipped_resource("Tide")
 WEB = Key("default", "web")

@@ -8,7 +8,7 @@ from fivespot.providers.registry import shipped_provider
 from fivespot.runtime import Key, find_condition
 from fivespot.testing.cluster import EmbeddedCluster
 from fivespot.testing.system import EmbeddedSystem
-from simulation.fleet import SCHEDULED_MACHINES, add_machine
+from support.fleet import SCHEDULED_MACHINES, add_machine
 from support.schedule_kinds import COMPOSITE, HOUR, Schedules, composite, daily, switch
 
 pytestmark = pytest.mark.virtual_time

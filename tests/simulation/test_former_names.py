@@ -12,10 +12,11 @@ from fivespot.lending.bookings import new_reclaim
 from fivespot.runtime import Key, merge_patch
 from fivespot.testing.clusterapi.core import CLUSTERS
 from support import nights
+from support.lab import at, host_notes, template, warnings
 from support.moves import as_restored
 from support.rig import in_memory, is_deleting, one_machine
 
-from .lab import at, host_notes, lent, members, running_lab, template, warnings
+from .witness import lent, members, running_lab
 
 HOUR = 3600
 

@@ -16,9 +16,9 @@ from fivespot.runtime import Key, merge_patch
 from fivespot.testing.faults import Fail, HalfOpen, Reset, Rule
 from fivespot.testing.system import EmbeddedSystem
 from fivespot.testing.virtual_time import run_virtual
+from support.fleet import SCHEDULED_MACHINES, SWITCHES, add_machine, add_switch, turn
 
 from .checker import Checker
-from .fleet import SCHEDULED_MACHINES, SWITCHES, add_machine, add_switch, turn
 
 FAULTS = {"refused": Fail(422), "failing": Fail(500), "unanswered": HalfOpen(), "answer lost": Reset(after=True)}
 EVENTS = list(product((False, True), repeat=3))

@@ -16,7 +16,7 @@ from fivespot.runtime import Key, NotFoundError, Resource, find_condition, merge
 from fivespot.testing.cluster import EmbeddedCluster
 from fivespot.testing.clusterapi.core import CLUSTERS, MACHINES
 from fivespot.testing.system import EmbeddedSystem
-from simulation.fleet import SCHEDULED_MACHINES, SCHEDULES, add_machine, add_schedule
+from support.fleet import SCHEDULED_MACHINES, SCHEDULES, add_machine, add_schedule
 
 pytestmark = pytest.mark.virtual_time
 

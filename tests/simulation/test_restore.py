@@ -10,10 +10,10 @@ from fivespot.apiserver import ApiRequest, ApiResponse, Handler
 from fivespot.runtime import Resource, merge_patch, owner_reference
 from fivespot.testing.cluster import EmbeddedCluster
 from fivespot.testing.faults import Latency
+from support.fleet import SWITCHES
 from support.rig import KEY, one_machine, uid
 
 from .disaster_day import Backup, DisasterDay
-from .fleet import SWITCHES
 
 
 async def test_an_edit_that_the_restore_undoes_has_no_effect_any_more(fivespot_cluster: EmbeddedCluster) -> None:

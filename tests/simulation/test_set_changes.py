@@ -17,9 +17,10 @@ from fivespot.runtime import Key, find_condition, merge_patch
 from fivespot.runtime.objects import Selector
 from fivespot.testing.faults import Fail, Latency, Reset, Rule
 from fivespot.views.report.rows import build_report
+from support.fleet import SCHEDULED_MACHINES, SWITCHES, add_switch
+from support.lab import GRACE, at, change, host_notes, hosts, manifest, template, warnings
 
-from .fleet import SCHEDULED_MACHINES, SWITCHES, add_switch
-from .lab import GRACE, at, change, host_notes, hosts, lent, manifest, members, running_lab, set_of, template, warnings
+from .witness import lent, members, running_lab, set_of
 
 BLOCKS = {
     "kill switch": ({"killSwitch": True}, {"killSwitch": False}),

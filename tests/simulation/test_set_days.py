@@ -10,9 +10,10 @@ from fivespot.contract.reclaim import ANNOTATION_RECLAIM
 from fivespot.controllers.scheduledmachineset import SETS
 from fivespot.testing.cluster import EmbeddedCluster
 from fivespot.testing.faults import Fail, Latency, Reset, Rule
+from support.lab import change, hosts
 from support.sweeps import one_then_long
 
-from .lab import change, hosts, members, running_lab
+from .witness import members, running_lab
 
 DAYS = int(os.environ.get("FIVESPOT_SET_DAYS", "0"))
 NAMES = "abcdef"

@@ -6,9 +6,10 @@ from datetime import timedelta
 import pytest
 
 from fivespot.lending.bookings import new_reclaim
+from support.fleet import SCHEDULED_MACHINES, add_switch
+from support.lab import at, change, host_notes, warnings
 
-from .fleet import SCHEDULED_MACHINES, add_switch
-from .lab import at, change, host_notes, lent, members, running_lab, set_of, warnings
+from .witness import lent, members, running_lab, set_of
 
 
 @pytest.fixture

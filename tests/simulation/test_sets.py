@@ -14,9 +14,10 @@ from fivespot.runtime import Key, find_condition
 from fivespot.runtime.objects import replace
 from fivespot.testing.clusterapi import SIMULATED
 from fivespot.testing.faults import Fail, Rule
+from support.fleet import SCHEDULED_MACHINES, add_machine
+from support.lab import GRACE, KEY, change, host_notes, hosts, manifest, template
 
-from .fleet import SCHEDULED_MACHINES, add_machine
-from .lab import GRACE, KEY, change, host_notes, hosts, manifest, members, running_lab, set_of, template
+from .witness import members, running_lab, set_of
 
 STOPS = {
     "a": {"enabled": False},

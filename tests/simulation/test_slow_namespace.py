@@ -7,8 +7,7 @@ import pytest
 from fivespot.testing.clusterapi.core import MACHINES
 from fivespot.testing.faults import Latency, Rule
 from fivespot.testing.system import EmbeddedSystem
-
-from .fleet import SWITCHES, add_machine, add_switch, turn
+from support.fleet import SWITCHES, add_machine, add_switch, turn
 
 
 @pytest.mark.contract("B5.4")

@@ -11,11 +11,11 @@ from fivespot.testing.cluster import EmbeddedCluster
 from fivespot.testing.clusterapi.core import MACHINES
 from fivespot.testing.faults import Fail, LoseEvents, Reset, Rule
 from fivespot.testing.system import EmbeddedSystem
+from support.fleet import SCHEDULED_MACHINES, add_machine, add_switch, phases, turn
 from support.rig import is_deleting, one_machine
 
 from .answers import ANSWERS, OfManagers
 from .checker import Checker
-from .fleet import SCHEDULED_MACHINES, add_machine, add_switch, phases, turn
 
 
 @pytest.mark.contract("B1.7")

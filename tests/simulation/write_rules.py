@@ -11,8 +11,8 @@ from fivespot.api import Reason, names
 from fivespot.runtime import find_condition
 from fivespot.testing.clusterapi.core import MACHINES
 from fivespot.testing.faults import RequestInfo
+from support.fleet import SCHEDULED_MACHINES
 
-from .fleet import SCHEDULED_MACHINES
 from .histories import ROUNDING, MachineHistory, Moment
 from .invariants import Invariant
 from .reference import ReferenceModel, Schedule, condition, controller, owner_of, releases

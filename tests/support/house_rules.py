@@ -67,13 +67,18 @@ def _same_frame(node: ast.AST) -> Iterator[ast.AST]:
         yield from _same_frame(child)
 
 
-def imported_tests(source: str) -> list[str]:
-    """Imports of test files, whose names begin with ``test_``. Those of libraries, as aiohttp's, do not count."""
+def imported_names(source: str) -> list[str]:
+    """The dotted names of all that a module imports, also inside functions."""
     found = []
     for node in ast.walk(ast.parse(source)):
         if isinstance(node, ast.Import):
             found += [alias.name for alias in node.names]
         elif isinstance(node, ast.ImportFrom):
             found += [f"{node.module or ''}.{alias.name}".lstrip(".") for alias in node.names]
-    tests = (name for name in found if any(part.startswith("test_") for part in name.split(".")))
+    return found
+
+
+def imported_tests(source: str) -> list[str]:
+    """Imports of test files, whose names begin with ``test_``. Those of libraries, as aiohttp's, do not count."""
+    tests = (name for name in imported_names(source) if any(part.startswith("test_") for part in name.split(".")))
     return [name for name in tests if not name.startswith("aiohttp.")]

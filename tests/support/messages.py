@@ -20,7 +20,7 @@ from fivespot.testing.cluster import EmbeddedCluster
 from fivespot.testing.clusterapi.kinds import SIMULATED_REMOTE
 from fivespot.testing.system import EmbeddedSystem
 from harness import MANIFESTS, SYSTEM_NAMESPACE
-from simulation.fleet import add_schedule
+from support.fleet import add_schedule
 from support.nights import Night, lent
 from support.rig import Rig, in_memory
 

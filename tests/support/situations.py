@@ -20,10 +20,10 @@ from fivespot.runtime.objects import rfc3339
 from fivespot.testing.clusterapi import SIMULATED
 from fivespot.testing.clusterapi.core import CLUSTERS
 from harness.providers import provider_crd
-from simulation.fleet import SCHEDULED_MACHINES
-from simulation.lab import hosts, template
-from simulation.pools import TIDES
 from support.capacities import scaling
+from support.fleet import SCHEDULED_MACHINES
+from support.lab import hosts, template
+from support.pools import TIDES
 
 NAME = "it"
 """The name of the object in each namespace, and of its schedule."""

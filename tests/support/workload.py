@@ -29,7 +29,7 @@ from fivespot.testing.faults import Faults, Rule
 from fivespot.testing.system import EmbeddedSystem
 from fivespot.views.explanation.explain import explain
 from fivespot.views.explanation.judge import judge
-from simulation.fleet import add_switch
+from support.fleet import add_switch
 from support.rig import in_memory
 
 KUBEADM = KindFamily(bootstrap_kind="KubeadmConfig")

@@ -11,7 +11,7 @@ from pathlib import Path
 
 import pytest
 
-from support.house_rules import imported_tests, seam_violations, yields_inside_scopes
+from support.house_rules import imported_names, imported_tests, seam_violations, yields_inside_scopes
 
 ROOT = Path(__file__).resolve().parents[2]
 PRODUCT = ROOT / "fivespot"
@@ -86,6 +86,18 @@ def test_no_test_imports_another() -> None:
 def test_the_import_rule_finds(line: str) -> None:
     assert imported_tests(line)
     assert not imported_tests(line.replace("test_a", "latest_a"))
+
+
+def test_support_does_not_import_the_simulations_that_build_on_it() -> None:
+    texts = {path: path.read_text() for path in sources(ROOT / "tests" / "support")}
+    found = [
+        f"{path.relative_to(ROOT)}: {name}"
+        for path, text in texts.items()
+        if "simulation" in text
+        for name in imported_names(text)
+        if name.partition(".")[0] == "simulation"
+    ]
+    assert not found
 
 
 def test_every_package_states_its_public_names() -> None:

@@ -11,8 +11,8 @@ from fivespot.controllers.scheduledmachine import MachineSettings
 from fivespot.runtime import Key
 from fivespot.testing.cluster import EmbeddedCluster
 from fivespot.testing.system import EmbeddedSystem
-from simulation.fleet import add_switch
 from support.embedded.api import MemoryApi
+from support.fleet import add_switch
 
 from .rig import Rig
 

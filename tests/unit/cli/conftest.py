@@ -16,7 +16,7 @@ from fivespot.runtime import Connection
 from fivespot.testing.system import EmbeddedSystem
 from fivespot.testing.virtual_time import VirtualTimeLoop
 from harness.providers import provider_crd
-from simulation.fleet import SWITCHES
+from support.fleet import SWITCHES
 from support.rig import Rig, in_memory
 from unit.cli.lab import OWNERS, running_lab
 from unit.cli.obstacles import THIRD_PARTY

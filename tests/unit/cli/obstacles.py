@@ -11,7 +11,7 @@ from fivespot.runtime import Resource
 from fivespot.runtime.client import Request, Response
 from fivespot.runtime.errors import DeadlineError
 from fivespot.testing.cluster.transport import ServerTransport
-from simulation.fleet import SWITCHES
+from support.fleet import SWITCHES
 
 THIRD_PARTY = Resource(SWITCHES.group, "v1alpha1", "tides", "Tide")
 """A kind of schedule without a controller, whose status may hold anything."""

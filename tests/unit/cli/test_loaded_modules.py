@@ -22,8 +22,8 @@ from fivespot.apiserver import ApiRequest, ApiServer, HttpListener, kubeconfig, 
 from fivespot.cli.crd_manifests import definitions
 from fivespot.lending.status import Status
 from fivespot.testing.system import EmbeddedSystem
-from simulation.fleet import SWITCHES
 from support.busy_machine import HANG_SECONDS
+from support.fleet import SWITCHES
 from support.rig import in_memory
 
 MAPS = "/api/v1/namespaces/default/configmaps"

@@ -15,8 +15,8 @@ from fivespot.testing.cluster import EmbeddedCluster
 from fivespot.testing.virtual_time import VirtualTimeLoop
 from harness.alerting import ROUTING_KEY, alerting
 from monitoring.files import ROOT
-from simulation.fleet import add_machine, add_switch
 from support import eventually
+from support.fleet import add_machine, add_switch
 from support.rig import one_machine
 
 # The first use on a machine downloads both programs.

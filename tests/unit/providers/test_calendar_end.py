@@ -16,7 +16,7 @@ from fivespot.runtime import Key, Resource, find_condition, merge_patch
 from fivespot.schedule.market.catalog import Catalog
 from fivespot.schedule.market.exchange import read_exchange
 from fivespot.testing.system import EmbeddedSystem
-from simulation.fleet import SCHEDULED_MACHINES, add_machine, counts
+from support.fleet import SCHEDULED_MACHINES, add_machine, counts
 from support.schedule_kinds import COMPOSITE, HOURS, MANUAL, MIRROR, body, composite, daily, grant, mirror, ref
 from unit.cli.timeline.samples import shown
 

@@ -14,7 +14,7 @@ from fivespot.testing.cluster import EmbeddedCluster
 from fivespot.testing.clusterapi.core import CLUSTERS
 from fivespot.testing.system import EmbeddedSystem
 from fivespot.ui.rows import row_at
-from simulation.fleet import SCHEDULED_MACHINES, SCHEDULES, add_machine, add_schedule
+from support.fleet import SCHEDULED_MACHINES, SCHEDULES, add_machine, add_schedule
 from support.page import shown
 from support.rows import lending_row
 

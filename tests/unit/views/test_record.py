@@ -16,7 +16,7 @@ from fivespot.cli.board.view import _MARKS, _mark
 from fivespot.lending.kinds import LENDABLE
 from fivespot.runtime import Key
 from fivespot.views.summaries import summarize
-from simulation.fleet import SCHEDULED_MACHINES
+from support.fleet import SCHEDULED_MACHINES
 from support.rows import lending_row
 from support.situations import NAME, SITUATIONS, bring_about
 

@@ -19,7 +19,7 @@ from fivespot.controllers.scheduledmachineset import SETS
 from fivespot.runtime import Key
 from fivespot.testing.clusterapi import SIMULATED, SIMULATED_REMOTE
 from fivespot.testing.clusterapi.core import CLUSTERS, MACHINES
-from simulation.fleet import SCHEDULED_MACHINES, SWITCHES
+from support.fleet import SCHEDULED_MACHINES, SWITCHES
 from support.rig import Rig
 from support.transcript import shell_environment
 

@@ -24,7 +24,7 @@ from fivespot.providers.registry import shipped_resource
 from fivespot.runtime import Cache, ConfigError, Key, Resource, merge_patch
 from fivespot.testing.cluster.transport import ServerTransport
 from harness.providers import provider_crd
-from simulation.fleet import SCHEDULED_MACHINES, SCHEDULES, SWITCHES
+from support.fleet import SCHEDULED_MACHINES, SCHEDULES, SWITCHES
 from support.rig import Rig
 from unit.cli.obstacles import THIRD_PARTY
 

@@ -27,7 +27,7 @@ from fivespot.testing.faults import Fail, Rule
 from fivespot.testing.system import EmbeddedSystem
 from fivespot.testing.virtual_time import VirtualTimeLoop
 from fivespot.views.summaries import summarize_machine
-from simulation.fleet import SCHEDULED_MACHINES
+from support.fleet import SCHEDULED_MACHINES
 from support.health_check import health_check
 from support.page import shown
 from support.ui_fleet import HOURS

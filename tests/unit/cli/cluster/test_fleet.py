@@ -20,8 +20,8 @@ from fivespot.lending.kinds import CAPACITIES
 from fivespot.runtime import Cache, Key
 from fivespot.testing.system import EmbeddedSystem
 from fivespot.views.checks.findings import CheckResult
-from simulation.fleet import SWITCHES, add_machine
 from support.capacities import scaling
+from support.fleet import SWITCHES, add_machine
 
 HOURS = {"apiVersion": SWITCHES.api_version, "kind": SWITCHES.kind, "name": "hours"}
 

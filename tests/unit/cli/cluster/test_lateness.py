@@ -14,7 +14,7 @@ from fivespot.testing.clusterapi.workload import set_node_ready
 from fivespot.testing.faults import Fail, Rule
 from fivespot.views.plain_words import plain
 from fivespot.views.summaries import summarize_machine
-from simulation.fleet import SCHEDULED_MACHINES, SWITCHES
+from support.fleet import SCHEDULED_MACHINES, SWITCHES
 from support.page import shown
 from support.rig import Rig
 from support.rows import lending_row

@@ -27,9 +27,9 @@ from fivespot.testing.clusterapi.core import CLUSTERS, MACHINES
 from fivespot.testing.clusterapi.workload import PODS
 from fivespot.testing.system import EmbeddedSystem
 from fivespot.testing.virtual_time import VirtualTimeLoop
-from simulation.fleet import SCHEDULED_MACHINES, SWITCHES
-from simulation.lab import hosts, template
 from support.capacities import scaling
+from support.fleet import SCHEDULED_MACHINES, SWITCHES
+from support.lab import hosts, template
 from support.transcript import DOCS
 from unit.cli.cluster.reader import Reader
 

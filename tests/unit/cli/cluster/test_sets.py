@@ -12,8 +12,8 @@ from fivespot.cli.cluster.session import Session
 from fivespot.contract.reclaim import read_ordinary_reclaim
 from fivespot.controllers.scheduledmachineset import SETS, build
 from fivespot.lending.kinds import LENDABLE
-from simulation.fleet import SWITCHES
-from simulation.lab import hosts, template
+from support.fleet import SWITCHES
+from support.lab import hosts, template
 
 
 @pytest.fixture(scope="module")

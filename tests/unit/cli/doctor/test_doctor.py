@@ -13,7 +13,7 @@ from fivespot.cli.cluster.session import Session
 from fivespot.cli.doctor.installation import Installation, read_deployment
 from fivespot.runtime import CRDS, Key, Object, Resource, json_patch, merge_patch
 from fivespot.runtime.objects import rfc3339_micro
-from simulation.fleet import SCHEDULED_MACHINES, SCHEDULES, SWITCHES
+from support.fleet import SCHEDULED_MACHINES, SCHEDULES, SWITCHES
 from support.rig import Rig
 from unit.cli.obstacles import THIRD_PARTY, unanswered
 

@@ -8,7 +8,7 @@ from fivespot.api import names
 from fivespot.runtime.resources import NAMESPACES, NODES
 from fivespot.testing.clusterapi import SIMULATED_REMOTE
 from fivespot.testing.clusterapi.core import CLUSTERS
-from simulation.fleet import SWITCHES
+from support.fleet import SWITCHES
 
 IF_LENT = {"cleanUpCommands": ["test ! -e /var/lib/kubelet/fivespot-lending || kubeadm reset -f"]}
 GUARD = {"deadline": "0s", "onScheduleFailure": "HandBack", "enforceOnHost": True}

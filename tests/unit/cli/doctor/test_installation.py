@@ -18,7 +18,7 @@ from fivespot.runtime import CRDS, Key, Resource, merge_patch
 from fivespot.testing.cluster import EmbeddedCluster
 from fivespot.testing.system import EmbeddedSystem
 from harness.providers import provider_crd
-from simulation.fleet import SWITCHES, add_machine
+from support.fleet import SWITCHES, add_machine
 
 
 async def codes(cluster: EmbeddedCluster, check: str, about: str = "") -> list[str]:

@@ -5,7 +5,7 @@ from __future__ import annotations
 from fivespot.api import names
 from fivespot.runtime.resources import SECRETS
 from fivespot.testing.faults import Fail, Rule
-from simulation.fleet import SWITCHES
+from support.fleet import SWITCHES
 from support.rig import Rig
 
 

@@ -8,7 +8,7 @@ import pytest
 
 from fivespot.api import names
 from fivespot.lending.pause import Pause, pause_in_force
-from simulation.fleet import SCHEDULES, SWITCHES
+from support.fleet import SCHEDULES, SWITCHES
 from support.rig import Rig
 from unit.cli.obstacles import unanswered
 

@@ -18,7 +18,7 @@ from fivespot.runtime import Cache, Key
 from fivespot.runtime.clock import system_random
 from fivespot.schedule import load_zone
 from fivespot.testing.clusterapi.core import CLUSTERS, MACHINES
-from simulation.fleet import SWITCHES
+from support.fleet import SWITCHES
 from support.rig import Rig
 from unit.cli.obstacles import unanswered
 

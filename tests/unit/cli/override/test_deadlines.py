@@ -2,7 +2,7 @@
 
 import pytest
 
-from simulation.fleet import SWITCHES
+from support.fleet import SWITCHES
 
 DEADLINE = {"handback": {"deadline": "0s", "reserve": "3m"}, "nodeDrainTimeout": "7m"}
 SCHEDULE = "manualschedule/hours"

@@ -18,7 +18,7 @@ from fivespot.lending.kinds import CAPACITIES, MACHINES
 from fivespot.providers.registry import shipped_resource
 from fivespot.views.report.record import Record
 from fivespot.views.report.rows import build_report
-from simulation.fleet import SWITCHES
+from support.fleet import SWITCHES
 
 NOW = datetime(2027, 2, 1, 3, tzinfo=UTC)
 

@@ -4,8 +4,8 @@ import asyncio
 
 import pytest
 
-from simulation.pools import TIDES, replicas_of, shown, world
 from support.capacities import scaling
+from support.pools import TIDES, replicas_of, shown, world
 
 pytestmark = pytest.mark.virtual_time
 

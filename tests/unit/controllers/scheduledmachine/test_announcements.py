@@ -13,7 +13,7 @@ import pytest
 from fivespot.runtime import Key, find_condition, merge_patch
 from fivespot.testing.cluster import EmbeddedCluster
 from fivespot.testing.system import EmbeddedSystem
-from simulation.fleet import SCHEDULES, add_machine, add_schedule
+from support.fleet import SCHEDULES, add_machine, add_schedule
 from support.rig import Passing, Rig, in_memory
 
 WEB = Key("default", "web")

@@ -13,7 +13,7 @@ from fivespot.runtime import Key, merge_patch
 from fivespot.runtime.objects import rfc3339
 from fivespot.testing.clusterapi.core import MACHINES
 from fivespot.testing.clusterapi.workload import PODS
-from simulation.fleet import SCHEDULED_MACHINES, add_machine
+from support.fleet import SCHEDULED_MACHINES, add_machine
 from support.rig import one_machine
 
 pytestmark = [pytest.mark.virtual_time, pytest.mark.contract("B13.5")]

@@ -12,7 +12,7 @@ from fivespot.runtime import CRDS, Client, Key, Resource, merge_patch
 from fivespot.testing.cluster import EmbeddedCluster
 from fivespot.testing.clusterapi.core import CLUSTERS, MACHINES
 from fivespot.testing.system import EmbeddedSystem
-from simulation.fleet import SCHEDULED_MACHINES, SWITCHES, add_machine, add_switch
+from support.fleet import SCHEDULED_MACHINES, SWITCHES, add_machine, add_switch
 from support.rig import KEY, Rig, is_deleting, one_machine, uid
 
 NAMESPACES = Resource("", "v1", "namespaces", "Namespace", namespaced=False)

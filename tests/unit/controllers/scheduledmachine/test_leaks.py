@@ -16,7 +16,7 @@ from fivespot.runtime import Key, KindUnknown, Resource, json_patch, merge_patch
 from fivespot.runtime.manager import ElectionSettings, ManagerSettings
 from fivespot.testing.cluster import EmbeddedCluster, RunningManager
 from fivespot.testing.system import EmbeddedSystem
-from simulation.fleet import SCHEDULED_MACHINES, SWITCHES, add_machine, add_switch
+from support.fleet import SCHEDULED_MACHINES, SWITCHES, add_machine, add_switch
 
 LEASES = Resource("coordination.k8s.io", "v1", "leases", "Lease")
 LEASE = Key("default", names.LEADER_LEASE)

@@ -22,7 +22,7 @@ from fivespot.runtime.manager import ControllerSettings
 from fivespot.testing.cluster import START, EmbeddedCluster
 from fivespot.testing.clusterapi.core import MACHINES
 from fivespot.testing.faults import Fail
-from simulation.fleet import add_machine, add_switch
+from support.fleet import add_machine, add_switch
 from support.rig import KEY, Rig, is_deleting, one_machine, uid
 
 
@@ -403,7 +403,7 @@ async def test_a_reference_that_never_resolved_is_not_called_outside_the_schedul
 
 
 def _scheduled_machines() -> Any:
-    from simulation.fleet import SCHEDULED_MACHINES  # noqa: PLC0415
+    from support.fleet import SCHEDULED_MACHINES  # noqa: PLC0415
 
     return SCHEDULED_MACHINES
 
@@ -500,7 +500,7 @@ async def test_deletions_in_two_namespaces_alternate_under_the_limit(fivespot_cl
 
 
 def _switches() -> Any:
-    from simulation.fleet import SWITCHES  # noqa: PLC0415
+    from support.fleet import SWITCHES  # noqa: PLC0415
 
     return SWITCHES
 

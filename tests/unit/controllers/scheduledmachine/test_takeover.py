@@ -8,7 +8,7 @@ import pytest
 
 from fivespot.testing.cluster import EmbeddedCluster
 from fivespot.testing.faults import Latency
-from simulation.fleet import SCHEDULED_MACHINES
+from support.fleet import SCHEDULED_MACHINES
 from support.rig import KEY, one_machine
 
 

@@ -11,7 +11,7 @@ from fivespot.runtime import merge_patch
 from fivespot.testing.cluster import EmbeddedCluster
 from fivespot.testing.clusterapi.core import MACHINES
 from fivespot.testing.faults import Fail
-from simulation.fleet import SWITCHES
+from support.fleet import SWITCHES
 from support.rig import KEY, one_machine
 
 STATUS = "scheduledmachines/status"

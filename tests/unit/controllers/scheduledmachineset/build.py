@@ -11,7 +11,7 @@ from fivespot.controllers.scheduledmachineset.member import Applied, read_member
 from fivespot.controllers.scheduledmachineset.writes import creation
 from fivespot.runtime import Object
 from fivespot.runtime.objects import decode_head, rfc3339
-from simulation.lab import hosts, template
+from support.lab import hosts, template
 
 NOW = datetime(2026, 3, 2, 19, tzinfo=UTC)
 DISABLED = {"enabled": False}

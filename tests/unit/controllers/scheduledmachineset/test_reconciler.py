@@ -10,7 +10,7 @@ from fivespot.controllers.scheduledmachineset import SETS, build
 from fivespot.lending.kinds import SCHEDULED_MACHINES
 from fivespot.runtime import Key, merge_patch
 from fivespot.testing.faults import Fail, Rule
-from simulation.lab import host_notes, hosts, manifest, template
+from support.lab import host_notes, hosts, manifest, template
 from support.rig import in_memory
 from unit.controllers.scheduledmachineset.build import (
     ago,

@@ -11,7 +11,7 @@ from fivespot.runtime.manager import ControllerSettings
 from fivespot.testing.cluster import EmbeddedCluster
 from fivespot.testing.faults import Fail, Rule
 from fivespot.testing.system import EmbeddedSystem
-from simulation.fleet import add_machine, counts
+from support.fleet import add_machine, counts
 from support.schedule_kinds import HOURS, MANUAL, MIRROR, Schedules, composite, daily, grant, mirror, switch
 
 pytestmark = pytest.mark.contract("C11")

@@ -8,7 +8,7 @@ from contextlib import asynccontextmanager
 from fivespot.runtime import Key, Resource, find_condition, merge_patch
 from fivespot.testing.clusterapi import SIMULATED_REMOTE
 from fivespot.testing.system import EmbeddedSystem
-from simulation.fleet import add_machine, add_switch, turn
+from support.fleet import add_machine, add_switch, turn
 
 SECRETS = Resource("", "v1", "secrets", "Secret")
 REMOTE, POOLED = SIMULATED_REMOTE.machine, SIMULATED_REMOTE.pooled

@@ -13,7 +13,7 @@ from fivespot.apiserver import ApiRequest, ApiResponse, Handler
 from fivespot.runtime import merge_patch
 from fivespot.testing.cluster import EmbeddedCluster
 from fivespot.testing.faults import Fail, Reset, Rule
-from simulation.fleet import SCHEDULED_MACHINES
+from support.fleet import SCHEDULED_MACHINES
 from support.rig import KEY, Rig, one_machine
 
 FORCED: Any = {"settings": {"force_finalizer_on_timeout": True}, "nodeDrainTimeout": "1s"}

@@ -17,7 +17,7 @@ from fivespot.runtime import Key, KindAbsent, NotFoundError, Resource
 from fivespot.testing.cluster import EmbeddedCluster
 from fivespot.testing.clusterapi.core import MACHINES
 from fivespot.testing.faults import Fail, Rule
-from simulation.fleet import add_machine
+from support.fleet import add_machine
 from support.rig import Rig, one_machine
 from unit.controllers.scheduledmachine.act.scripted import BROKEN, Scripted
 from unit.controllers.scheduledmachine.build import INFRASTRUCTURE, NAME, NOW, at

@@ -12,7 +12,7 @@ from fivespot.controllers.scheduledmachine.decide.plan import CreateChildren
 from fivespot.runtime import merge_patch
 from fivespot.runtime.objects import replace, rfc3339
 from fivespot.testing.faults import Fail
-from simulation.fleet import SWITCHES
+from support.fleet import SWITCHES
 from support.rig import KEY, one_machine
 from unit.controllers.scheduledmachine.build import BLIND, UP, condition, judged, steps
 from unit.controllers.scheduledmachine.decide.deadlines import (

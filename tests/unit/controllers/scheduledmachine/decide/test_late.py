@@ -18,7 +18,7 @@ from fivespot.lending.pause import Pause
 from fivespot.runtime import merge_patch
 from fivespot.runtime.objects import replace
 from fivespot.testing.faults import Fail
-from simulation.fleet import SCHEDULED_MACHINES
+from support.fleet import SCHEDULED_MACHINES
 from support.rig import KEY, one_machine
 from unit.controllers.scheduledmachine.build import (
     BLIND,

@@ -27,7 +27,7 @@ from fivespot.testing.faults import Fail, HalfOpen, Rule
 from fivespot.testing.system import EmbeddedSystem
 from fivespot.views.explanation.explain import explain
 from fivespot.views.explanation.judge import judge
-from simulation.fleet import SCHEDULED_MACHINES, add_machine, add_schedule, add_switch
+from support.fleet import SCHEDULED_MACHINES, add_machine, add_schedule, add_switch
 from support.rig import KEY, in_memory, one_machine
 from support.rows import lending_row
 from unit.controllers.scheduledmachine.build import (

@@ -13,7 +13,7 @@ from fivespot.controllers.scheduledmachine.decide.plan import DeleteMachine
 from fivespot.lending.controls import Want
 from fivespot.runtime import merge_patch
 from fivespot.runtime.objects import replace
-from simulation.fleet import SCHEDULED_MACHINES
+from support.fleet import SCHEDULED_MACHINES
 from support.rig import KEY, one_machine
 from unit.controllers.scheduledmachine.build import (
     BLIND,

@@ -25,7 +25,7 @@ from fivespot.testing.clusterapi.core import MACHINES
 from fivespot.testing.clusterapi.lifecycle import with_ready
 from fivespot.testing.faults import Fail, Rule
 from fivespot.testing.system import EmbeddedSystem
-from simulation.fleet import add_machine, add_switch
+from support.fleet import add_machine, add_switch
 from support.rig import KEY, in_memory, is_deleting, one_machine, uid
 from unit.controllers.scheduledmachine.build import (
     CLUSTER,

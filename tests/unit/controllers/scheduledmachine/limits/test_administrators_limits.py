@@ -16,7 +16,7 @@ from fivespot.runtime import Key, merge_patch
 from fivespot.testing.cluster import EmbeddedCluster
 from fivespot.testing.clusterapi.core import MACHINES
 from fivespot.testing.system import EmbeddedSystem
-from simulation.fleet import SCHEDULED_MACHINES, add_machine, add_switch, turn
+from support.fleet import SCHEDULED_MACHINES, add_machine, add_switch, turn
 from support.rig import Rig, is_deleting, one_machine, uid
 from unit.controllers.scheduledmachine.limits.leases import lease
 

@@ -12,7 +12,7 @@ from fivespot.controllers.scheduledmachine import MachineSettings
 from fivespot.controllers.scheduledmachine.settings import ActivationLimits
 from fivespot.testing.cluster import EmbeddedCluster
 from fivespot.testing.faults import Fail, Fault, Latency, Refuse, Reset, Rule
-from simulation.fleet import MACHINES, add_machine, counts
+from support.fleet import MACHINES, add_machine, counts
 from support.rig import OfManager, Rig, one_machine
 
 

@@ -16,7 +16,7 @@ from fivespot.testing.cluster import EmbeddedCluster
 from fivespot.testing.clusterapi.core import MACHINES
 from fivespot.testing.faults import Fail, Rule
 from fivespot.testing.system import EmbeddedSystem
-from simulation.fleet import SWITCHES, add_machine, add_switch
+from support.fleet import SWITCHES, add_machine, add_switch
 from support.rig import KEY, OfManager, Rig, in_memory, one_machine
 
 pytestmark = pytest.mark.contract("B8.5")

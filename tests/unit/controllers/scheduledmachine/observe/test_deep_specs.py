@@ -13,7 +13,7 @@ from fivespot.controllers.scheduledmachine.observe.spec import read_spec
 from fivespot.runtime import merge_patch
 from fivespot.runtime.objects import members
 from fivespot.testing.cluster import EmbeddedCluster
-from simulation.fleet import SCHEDULED_MACHINES
+from support.fleet import SCHEDULED_MACHINES
 from support.rig import KEY, Rig, one_machine
 
 pytestmark = pytest.mark.contract("B1.17")

@@ -16,7 +16,7 @@ from fivespot.runtime import CRDS, GroupKind, Key, Resource, Result, merge_patch
 from fivespot.testing.cluster import EmbeddedCluster
 from fivespot.testing.clusterapi.core import CLUSTERS
 from fivespot.testing.system import EmbeddedSystem
-from simulation.fleet import SCHEDULED_MACHINES, SWITCHES, add_machine, add_switch, turn
+from support.fleet import SCHEDULED_MACHINES, SWITCHES, add_machine, add_switch, turn
 
 GROUP = SWITCHES.group
 

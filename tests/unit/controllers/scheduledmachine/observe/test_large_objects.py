@@ -30,7 +30,7 @@ from fivespot.runtime.cache.store import Store
 from fivespot.runtime.errors import StatusCause, api_error
 from fivespot.runtime.objects import FULL, Key, decode_head
 from fivespot.testing.cluster import EmbeddedCluster
-from simulation.fleet import add_machine
+from support.fleet import add_machine
 from support.rig import one_machine
 
 COUNT = 60

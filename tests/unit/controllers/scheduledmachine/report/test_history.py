@@ -18,7 +18,7 @@ from fivespot.lending.kinds import SCHEDULED_MACHINES
 from fivespot.runtime import Metrics
 from fivespot.runtime.objects import replace
 from fivespot.testing.faults import Fail, Reset, Rule
-from simulation.fleet import add_machine
+from support.fleet import add_machine
 from support.rig import KEY, OfManager, one_machine
 from unit.controllers.scheduledmachine.build import (
     DOWN,

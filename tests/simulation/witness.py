@@ -8,40 +8,15 @@ from functools import partial
 from fivespot.api import names, scheduledmachineset
 from fivespot.controllers.scheduledmachine import MachineSettings
 from fivespot.controllers.scheduledmachineset import SETS, build
-from fivespot.runtime import Key, find_condition
+from fivespot.runtime import find_condition
 from fivespot.testing.clusterapi import SIMULATED
 from fivespot.testing.system import EmbeddedSystem
+from support.fleet import SCHEDULED_MACHINES, add_switch
+from support.lab import KEY, template
 from support.rig import in_memory
 
 from .checker import Checker
-from .fleet import SCHEDULED_MACHINES, SWITCHES, add_switch
 from .managers import Managers
-
-KEY = Key("default", "lab")
-GRACE = 60
-
-
-def template(**spec):
-    embedded = {"bootstrapSpec": SIMULATED.bootstrap, "infrastructureSpec": SIMULATED.machine}
-    body = {field: {"apiVersion": kind.api_version, "kind": kind.kind, "spec": {}} for field, kind in embedded.items()}
-    body["infrastructureSpec"]["spec"] = {"createAfterSeconds": 30}
-    schedule = {"apiVersion": SWITCHES.api_version, "kind": SWITCHES.kind, "name": "nights"}
-    return {
-        "spec": {"clusterName": "prod", "schedule": schedule, "gracefulShutdownTimeout": f"{GRACE}s", **body, **spec}
-    }
-
-
-def hosts(letters):
-    return [{"name": letter} for letter in letters]
-
-
-def manifest(listed, namespace="default", name="lab", **spec):
-    return {
-        "apiVersion": SETS.api_version,
-        "kind": SETS.kind,
-        "metadata": {"name": name, "namespace": namespace},
-        "spec": {"template": template(), "hosts": listed, **spec},
-    }
 
 
 class Witness:
@@ -87,33 +62,14 @@ def members(rig):
     return {each["metadata"]["name"]: each for each in rig.probe.checker.objects(SCHEDULED_MACHINES)}
 
 
-def at(name, number, **more):
-    return {"name": name, "infrastructure": {"address": f"198.51.100.{number}", **more}}
-
-
 def lent(rig):
     """The last number of each lent server's address, by the name of its machine."""
     found = rig.probe.checker.objects(SIMULATED.machine)
     return {each["metadata"]["name"]: int(each["spec"]["address"].rpartition(".")[2]) for each in found}
 
 
-def host_notes(rig):
-    return {note["name"]: note["reason"] for note in rig.status.get("trouble", ())}
-
-
 def set_of(rig, host):
     return members(rig)[host]["metadata"].get("labels", {}).get(names.LABEL_SET)
-
-
-def change(rig, host, *, annotations=None, labels=None, **spec):
-    metadata = {"annotations": annotations or {}, "labels": labels or {}}
-    rig.of(SCHEDULED_MACHINES, host).patch(metadata=metadata, spec=spec)
-
-
-def warnings(rig, reason):
-    """The message of each time that a Warning was sent."""
-    found = (each for each in rig.events(reason) if each["type"] == "Warning")
-    return [each["note"] for each in found for _ in range(each.get("series", {}).get("count", 1))]
 
 
 @asynccontextmanager
