@@ -45,6 +45,10 @@ def hosts(**given: Any) -> None:
     false, gets that type. It may end in :text, :int, :bool, :json or :address instead. An address loses its prefix
     length, as infrastructure.address does by default.
 
+    If hosts of the set of --into have addresses, a column with a usual title, such as IP Address, IP or Address, gives
+    them, unless another column does. Nothing is written if a host would lose its address, or if a new one has neither
+    an address nor a pool.
+
     Without --into it prints spec.hosts. With --into the hosts that FILE lacks leave the set, unless you give --add; at
     a terminal it asks first. Standard error tells the number of hosts, the rows that were left out and why, and rows
     that mean the same server. No cluster is contacted.

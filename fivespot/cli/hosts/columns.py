@@ -19,6 +19,7 @@ FIELDS: Final = (
 Path = tuple[str | int, ...]
 
 NAME: Final[Path] = ("name",)
+ADDRESS: Final[Path] = ("infrastructure", "address")
 
 _FIELD: Final = re.compile(
     r"(?:(name|hostID|priority|schedule|owners(?:\.users|\.groups)?)|(labels?|bootstrap|infrastructure)\.([^\s:]+))(?::(text|int|bool|json|address))?",
@@ -35,6 +36,10 @@ _FIXED_FIELDS: Final = {
 }
 _NAME_TITLES: Final = ("hostname", "host", "servername", "server")
 """Titles that stand for ``name`` where no column has that one."""
+_ADDRESS_TITLE: Final = re.compile(
+    r"(primary|host|server|ssh)?(ip(v?[46])?|(ip(v?[46])?)?(addr|address|addresses|adresse))|adresseip|ansiblehost"
+)
+"""Usual titles of the address, in letters and digits only. Not those of a BMC's, such as "Management IP"."""
 _MISSPELT: Final = re.compile(r"(?i:bootstrap|infrastructure)(\..*\s|(\..*)?\.[A-Z])")
 _PATH_SEGMENT: Final = re.compile(
     r"""\.([^.\[\]/"']+)(?=[.\[]|$)|\[([0-9]{1,2})\]|\[["']?(?![0-9]+\])([^\[\]"']+)["']?\]"""
@@ -72,11 +77,13 @@ class Titles:
     """Maps column titles to the fields of a host.
 
     :param mapping: the field for the title of a column; "" leaves the column out.
+    :param find_address: a usual title, such as "IP Address", stands for the address where no column sets it.
     :raises ConfigError: one of them is no field.
     """
 
-    def __init__(self, mapping: Mapping[str, str]) -> None:
+    def __init__(self, mapping: Mapping[str, str], *, find_address: bool = False) -> None:
         self.mapping = mapping
+        self._find_address = find_address
         self._explicit_fields = {plain(title): field for title, field in mapping.items()}
         for title, field in mapping.items():
             if field and not _FIELD.fullmatch(field):
@@ -105,6 +112,8 @@ class Titles:
         columns = [_column(index, header, match) for index, match in self._fields(header.cells).items()]
         mapped = {column.path for column in columns if self.is_given(column.title)}
         columns = [column for column in columns if column.path not in mapped or self.is_given(column.title)]
+        if self._find_address and all(column.path != ADDRESS for column in columns):
+            columns += self._usual_address(header)
         for one, other in combinations(columns, 2):
             differing = next(((a, b) for a, b in zip(one.path, other.path, strict=False) if a != b), None)
             if differing is None or type(differing[0]) is not type(differing[1]):
@@ -112,6 +121,21 @@ class Titles:
                     f'line {header.line}: columns "{one.title}" and "{other.title}" set the same field; drop one'
                 )
         return sorted(columns, key=lambda column: column.path != NAME)
+
+    def _usual_address(self, header: Row) -> list[Column]:
+        """Return the column with a usual title of the address, if there is one. :raises ConfigError: several have."""
+        found = [
+            Column(index, title, ADDRESS, "")
+            for index, title in enumerate(header.cells)
+            if _ADDRESS_TITLE.fullmatch(re.sub(r"\W", "", plain(title))) and not self.is_given(title)
+        ]
+        if len(found) > 1:
+            titles = " and ".join(f'"{column.title}"' for column in found)
+            raise ConfigError(
+                f"line {header.line}: columns {titles} may each have the address; choose one, such as "
+                f'--column "{found[0].title}={field_name(ADDRESS)}"'
+            )
+        return found
 
     def _fields(self, cells: Sequence[str]) -> dict[int, re.Match[str]]:
         """Return the parsed field name of each title that stands for a field, by column index."""

@@ -18,7 +18,7 @@ from fivespot.views.wording import count
 
 from .blocks import Account, Filter, lines_text
 from .columns import Titles
-from .inventory import Reading, read_inventory
+from .inventory import Reading, have_addresses, read_inventory
 from .values import value_at
 
 _NAMED: Final = 10
@@ -40,7 +40,7 @@ def hosts(
         raise ConfigError(f'--column {bad[0]}: write TITLE=FIELD, such as "IP address=infrastructure.address"')
     if add and into is None:
         raise ConfigError("--add needs the set to add to, such as --into lab.yaml")
-    titles = Titles({title: field.strip() for title, _, field in (each.rpartition("=") for each in columns)})
+    mapping = {title: field.strip() for title, _, field in (each.rpartition("=") for each in columns)}
     filters = [Filter.parse(each) for each in where]
     target = _read_set(into) if into is not None else {}
     given = {part: value_at(target, ("spec", "template", "spec", f"{part}Spec", "spec")) for part in _PARTS}
@@ -49,6 +49,7 @@ def hosts(
     schedule = schedule if isinstance(schedule, dict) else {}
     listed = value_at(target, ("spec", "hosts"))
     listed = [each for each in listed if isinstance(each, dict)] if isinstance(listed, list) else []
+    titles = Titles(mapping, find_address=have_addresses(listed))
     raw, shown, account = read_file(file, text=False), "standard input" if file == STDIN else file, Account()
     with reading(shown):
         try:

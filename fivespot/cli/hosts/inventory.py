@@ -16,10 +16,10 @@ from fivespot.runtime._files import refuse_binary
 from fivespot.schedule.freeze.encodings import decode_feed
 
 from .blocks import Account, Block, Filter, lines_text, read_blocks
-from .columns import NAME, Path, Titles, field_name, plain
+from .columns import ADDRESS, NAME, Path, Titles, field_name, plain
 from .schedules import schedule_reference
 from .tables import DELIMITERS, TITLE_ROWS, Row, check_length, check_quotes, csv_rows, other_format
-from .values import ADDRESS, TYPE_NAMES, Cell, cell_warnings, column_type, convert, type_of, value_at
+from .values import TYPE_NAMES, Cell, cell_warnings, column_type, convert, type_of, value_at
 from .workbook import is_workbook, read_sheets
 
 _NO_HEADER: Final = 'has no header with a column "name"; add one, or name the column: --column "TITLE=name"'
@@ -60,34 +60,115 @@ def read_inventory(raw: bytes, reading: Reading, account: Account) -> list[Json]
     rows, header = _from_workbook(raw, reading, account) if is_workbook(raw) else _from_csv(raw, reading)
     blocks = read_blocks(rows, header, reading.titles, reading.filters, account)
     _name_unused_columns(blocks, reading, account)
+    account.notes += _addresses_by_usual_title(blocks, reading.titles)
     hosts: dict[int, Json] = {row.line: {} for block in blocks for row in block.rows}
     if not hosts:
         raise ConfigError(f"has no host below the header in line {header.line}")
-    bare = [row for block in blocks for row in block.rows if len(row.filled) == 1 < len(block.header.filled)]
-    for row in bare if 2 * len(bare) < len(hosts) else ():
+    account.warnings += _possible_headings(blocks)
+
+    fields = _cells_by_field(blocks)
+    for path, cells in fields.items():
+        for cell, value in zip(cells, _values(cells, reading, account), strict=True):
+            # Host names know no case, and the names of objects are in lower case.
+            _put(hosts[cell.line], path, value.lower() if path == NAME else value)
+    account.warnings += _replaced_lists(fields, reading.template)
+    hosts = {line: _with_lists(host, line, ()) for line, host in hosts.items()}
+
+    staying = _staying(hosts, reading)
+    _check(hosts, room=MAX_HOSTS - len(staying))
+    _check_addresses(hosts, blocks, reading)
+    account.warnings += _shared_servers(hosts, staying, reading.template)
+    without_address = [line for line, host in hosts.items() if not value_at(host, ADDRESS)]
+    if ADDRESS in fields and without_address:
+        account.warnings.append(f"{lines_text(without_address)}: no address, so the template's applies if it has one")
+    return list(hosts.values())
+
+
+def have_addresses(hosts: Iterable[Json]) -> bool:
+    """Whether a set tells its servers apart by their addresses, so that an inventory has to give those."""
+    return any(value_at(host, ADDRESS) for host in hosts)
+
+
+def _addresses_by_usual_title(blocks: Sequence[Block], titles: Titles) -> Iterator[str]:
+    """Name each column that was taken for the address, although neither its title nor ``--column`` has that field."""
+    name = field_name(ADDRESS)
+    for title in dict.fromkeys(column.title for block in blocks for column in block.columns if column.path == ADDRESS):
+        if not titles.is_given(title) and name not in title.lower():
+            yield f'column "{title}" was read as {name}'
+
+
+def _possible_headings(blocks: Sequence[Block]) -> Iterator[str]:
+    """Name each row that has only a name, if most rows have more."""
+    with_several_columns = [block for block in blocks if len(block.header.filled) > 1]
+    only_a_name = [row for block in with_several_columns for row in block.rows if len(row.filled) == 1]
+    are_exceptions = 2 * len(only_a_name) < sum(len(block.rows) for block in blocks)
+    if not are_exceptions:
+        return
+    for row in only_a_name:
         what = f"has only a name, and becomes host {row.filled[0].lower()}"
-        account.warnings.append(f"line {row.line}: {what}; if it is a heading, put # before it")
+        yield f"line {row.line}: {what}; if it is a heading, put # before it"
+
+
+def _cells_by_field(blocks: Sequence[Block]) -> dict[Path, list[Cell]]:
+    """Return the cells that set each field. An empty cell leaves the template's value."""
     fields: dict[Path, list[Cell]] = {}
     for block in blocks:
         for column in block.columns:
-            # An empty cell leaves the template's value.
             cells = (Cell(row.line, column, row.cells[column.index]) for row in block.rows)
             fields.setdefault(column.path, []).extend(cell for cell in cells if cell.text)
-    for path, cells_of_field in fields.items():
-        for cell, value in zip(cells_of_field, _values(cells_of_field, reading, account), strict=True):
-            # Host names know no case, and the names of objects are in lower case.
-            _put(hosts[cell.line], path, value.lower() if path == NAME else value)
+    return fields
+
+
+def _replaced_lists(fields: Iterable[Path], template: Mapping[str, Any]) -> Iterator[str]:
+    """Name each list that the inventory sets, and that the template has or may have."""
+    template_is_unknown = not template
     for path in dict.fromkeys(filter(None, map(_list_in, fields))):
-        if value_at(reading.template, path) or not reading.template:
-            account.warnings.append(f"{field_name(path)} is a list, so it replaces the whole list of the template")
-    hosts = {line: _with_lists(host, line, ()) for line, host in hosts.items()}
-    named = [host["name"] for host in hosts.values()]
-    staying = [host for host in reading.listed if host.get("name") not in named] if reading.add else []
-    _check(hosts, room=MAX_HOSTS - len(staying))
-    account.warnings += _shared_servers(hosts, staying, reading.template)
-    if ADDRESS in fields and (lacking := [line for line, host in hosts.items() if not value_at(host, ADDRESS)]):
-        account.warnings.append(f"{lines_text(lacking)}: no address, so the template's applies if it has one")
-    return list(hosts.values())
+        if template_is_unknown or value_at(template, path):
+            yield f"{field_name(path)} is a list, so it replaces the whole list of the template"
+
+
+def _staying(hosts: Mapping[int, Json], reading: Reading) -> list[Json]:
+    """Return the listed hosts that stay as they are."""
+    if not reading.add:
+        return []
+    replaced = [host["name"] for host in hosts.values()]
+    return [host for host in reading.listed if host.get("name") not in replaced]
+
+
+def _check_addresses(hosts: Mapping[int, Json], blocks: Sequence[Block], reading: Reading) -> None:
+    """In a set with addresses, refuse a host that loses its address, and a new one that has no server."""
+    if not have_addresses(reading.listed):
+        return
+    listed = {str(host.get("name")): host for host in reading.listed}
+    problems: dict[int, str] = {}
+    for line, host in hosts.items():
+        name, spec = host["name"], _infrastructure(host, reading.template)
+        is_new = name not in listed
+        had_address = value_at(listed.get(name), ADDRESS)
+        has_server = spec.get("address") or spec.get("pool")
+        if had_address and not value_at(host, ADDRESS):
+            problems[line] = f"{name} would lose its address"
+        elif is_new and not has_server:
+            problems[line] = f"{name} is new, and has neither an address nor a pool"
+    if not problems:
+        return
+    first, *others = problems
+    more = f"; the address is also missing in {lines_text(others)}" if others else ""
+    raise ConfigError(f"line {first}: {problems[first]}{more}. Nothing was written; {_address_remedy(first, blocks)}")
+
+
+def _address_remedy(line: int, blocks: Sequence[Block]) -> str:
+    [block] = [block for block in blocks if any(row.line == line for row in block.rows)]
+    flag = f'--column "TITLE={field_name(ADDRESS)}"'
+    for column in block.columns:
+        if column.path == ADDRESS:
+            return f'fill in column "{column.title}", or name another: {flag}'
+    return f"name the column that has the addresses: {flag}"
+
+
+def _infrastructure(host: Json, template: Mapping[str, Any]) -> Json:
+    """Return the top-level fields of a host's infrastructure spec, with those that the template gives it."""
+    return {**(template.get("infrastructure") or {}), **mapping_at(host, "infrastructure")}
 
 
 def _from_csv(raw: bytes, reading: Reading) -> tuple[list[Row], Row]:
@@ -203,7 +284,7 @@ def _shared_servers(hosts: Mapping[int, Json], staying: Sequence[Json], template
     entries = [*((None, host) for host in staying), *hosts.items()]
     first: dict[str, int] = {}
     for index, (line, host) in enumerate(entries):
-        spec = {**(template.get("infrastructure") or {}), **mapping_at(host, "infrastructure")}
+        spec = _infrastructure(host, template)
         if (server := server_at(host.get("hostID"), spec.get("address"), spec.get("port"))) is None:
             continue
         if line is not None and (same := [first[key] for key in server.searches if key in first]):

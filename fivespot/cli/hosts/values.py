@@ -10,12 +10,11 @@ from typing import Any, Final, NamedTuple, NoReturn
 
 from fivespot.runtime import ConfigError
 
-from .columns import Column, Path, field_name
+from .columns import ADDRESS, Column, Path, field_name
 from .owners import owner_names, owners_warning
 from .tables import Text, Unusable
 
 SPREADSHEET_ERROR: Final = re.compile(r"#(N/A|NV|[A-Z/0]+[!?])")
-ADDRESS: Final[Path] = ("infrastructure", "address")
 TYPE_NAMES: Final = {
     "text": "text",
     "int": "a whole number in plain digits",

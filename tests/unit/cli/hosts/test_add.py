@@ -39,9 +39,10 @@ def names(manifest):
 
 
 def test_the_other_hosts_keep_their_text_and_a_second_run_changes_nothing(manifest):
-    assert "4 hosts, 1 new, 0 changed" in run(manifest, "desk-d,\n", "--add").stderr
-    assert "4 hosts, 0 new, 0 changed" in run(manifest, "desk-d,\n", "--add").stderr
-    assert manifest.read_text() == f"{HEAD}{BY_HAND}  - {{name: desk-d}}\n{TAIL}"
+    assert "4 hosts, 1 new, 0 changed" in run(manifest, "desk-d,d\n", "--add").stderr
+    assert "4 hosts, 0 new, 0 changed" in run(manifest, "desk-d,d\n", "--add").stderr
+    added = "  - {name: desk-d, infrastructure: {address: d}}\n"
+    assert manifest.read_text() == HEAD + BY_HAND + added + TAIL
 
 
 def test_a_row_replaces_the_host_of_its_name_in_its_place(manifest):
@@ -74,7 +75,7 @@ def test_a_person_is_asked_only_before_hosts_leave(manifest, monkeypatch):
     with pytest.raises(ConfigError, match=r"is unchanged.*--add"):
         run(manifest, "desk-c,\n", answer="\n")
     assert manifest.read_text() == HEAD + BY_HAND + TAIL
-    assert "?" not in run(manifest, "desk-d,\n", "--add").output
+    assert "?" not in run(manifest, "desk-d,d\n", "--add").output
     assert "removes 3 hosts" in run(manifest, "desk-c,\n", answer="y\n").stderr
     assert names(manifest) == ["desk-c"]
 

@@ -13,6 +13,7 @@ from fivespot.cli.main import cli
 from fivespot.runtime import ConfigError
 
 EXAMPLE = Path(__file__).parents[4] / "manifests" / "examples" / "lab-servers.yaml"
+WITHOUT_HOSTS = EXAMPLE.read_text().partition("  hosts:")[0]
 PLAIN = """name,priority,labels.rack,infrastructure.address,infrastructure.port
 lab-1,90,7,192.0.2.1,22
 lab-2,,8,192.0.2.2,
@@ -141,7 +142,7 @@ def test_a_manifest_gets_the_list_and_keeps_all_else_and_can_be_previewed(tmp_pa
 @pytest.mark.parametrize("title", ["bootstrap.preKubeadmCommands[0]", "owners.users", "infrastructure.user"])
 def test_the_option_that_the_warning_suggests_restores_a_lost_field(tmp_path, title):
     manifest = tmp_path / "set.yaml"
-    shutil.copy(EXAMPLE, manifest)
+    manifest.write_text(WITHOUT_HOSTS)
     run("hosts", "-", "--into", str(manifest), given=f"name,{title}\nash,value\n")
     complete = manifest.read_text()
     retitled = "name,Other\nash,value\n"
@@ -153,8 +154,9 @@ def test_the_option_that_the_warning_suggests_restores_a_lost_field(tmp_path, ti
 
 def test_a_field_that_all_hosts_lose_because_a_column_was_forgotten_is_named(tmp_path):
     manifest = shutil.copy(EXAMPLE, tmp_path)
-    answer = run("hosts", "-", "--into", manifest, given="name,labels.rack\nlab-1,a\nlab-2,b\nlab-3,b\n")
-    assert "infrastructure.address" in answer.stderr
+    given = "name,labels.rack,IP\nlab-1,a,192.0.2.41\nlab-2,b,192.0.2.42\nlab-3,b,192.0.2.43\n"
+    answer = run("hosts", "-", "--into", manifest, given=given)
+    assert "hostID" in answer.stderr
     assert "labels.rack" not in answer.stderr
 
 
@@ -214,7 +216,7 @@ def test_text_that_kubectl_would_read_as_a_number_is_quoted(text):
 
 def test_a_field_gets_the_type_that_the_template_has(tmp_path):
     manifest = tmp_path / "set.yaml"
-    manifest.write_text(EXAMPLE.read_text().replace("user: admin", "user: admin\n          fast: false"))
+    manifest.write_text(WITHOUT_HOSTS.replace("user: admin", "user: admin\n          fast: false"))
     given = "name,infrastructure.user,infrastructure.fast\na,1000,Yes\n"
     [host] = json.loads(run("hosts", "-", "--into", manifest, "-o", "json", given=given).stdout)["spec"]["hosts"]
     assert json.dumps(host["infrastructure"]) == '{"user": "1000", "fast": true}'
@@ -227,7 +229,7 @@ def test_a_field_gets_the_type_that_the_template_has(tmp_path):
 @pytest.mark.parametrize("end", ["", "  adopt: true  # why not", "  adopt: true\n# the end\n---\nkind: Other\n"])
 def test_a_set_without_a_list_gets_one(tmp_path, end):
     manifest = tmp_path / "set.yaml"
-    manifest.write_text(before := EXAMPLE.read_text().partition("  hosts:")[0] + end)
+    manifest.write_text(before := WITHOUT_HOSTS + end)
     run("hosts", "-", "--into", manifest, given=PLAIN)
     assert list(yaml.safe_load_all(manifest.read_text()))[1]["spec"]["hosts"] == HOSTS
     assert set(before.splitlines()) <= set(manifest.read_text().splitlines())
@@ -410,7 +412,7 @@ def test_a_huge_file_is_refused_unless_a_filter_picks_from_it():
 
 def test_a_column_gives_hosts_their_own_schedules(tmp_path):
     manifest = tmp_path / "set.yaml"
-    [hosts_set] = [each for each in yaml.safe_load_all(EXAMPLE.read_text()) if each["kind"] == "ScheduledMachineSet"]
+    [hosts_set] = [each for each in yaml.safe_load_all(WITHOUT_HOSTS) if each["kind"] == "ScheduledMachineSet"]
     tide = {"apiVersion": "spotschedules.5spot.finos.org/v2", "kind": "Tide", "name": "low"}
     weekly = {"apiVersion": "spotschedules.5spot.finos.org/v1alpha1", "kind": "TimeBasedSpotSchedule", "name": "early"}
     hosts_set["spec"]["template"]["spec"]["schedule"] = tide
