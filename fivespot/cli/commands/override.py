@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import Any, Final
+from typing import Any
 
 import click
 
@@ -16,8 +16,6 @@ from .shared import (
     timezone_option,
 )
 
-_DEFAULT_NAME: Final = "by-hand"
-
 
 @click.group(cls=SuggestingGroup)
 def override() -> None:
@@ -28,6 +26,7 @@ def override() -> None:
     \b
     fivespot override set tbss/office-hours --on --until 20:00 --reason "release 4.2"
     fivespot override set tbss/office-hours --off --for 2h
+    fivespot override set tbss/office-hours --off --from 2027-12-24 --until "2028-01-03 08:00"
     fivespot override list
     fivespot override clear tbss/office-hours
     """
@@ -36,6 +35,9 @@ def override() -> None:
 @override.command(name="set", context_settings={"show_default": True})
 @click.argument("schedule", metavar="KIND/NAME", shell_complete=complete_schedules)
 @click.option("--on/--off", "active", default=None, help="The schedule is active, or inactive, during the override.")
+@click.option(
+    "--from", "start", metavar="TIME", help='When it begins, such as "thu 08:00" or 2027-12-24.  [default: now]'
+)
 @click.option("--for", "duration", metavar="TIME", help="How long it holds, such as 90m, 2h or 3d.")
 @click.option(
     "--until",
@@ -46,7 +48,10 @@ def override() -> None:
 )
 @click.option("--reason", metavar="TEXT", default="", help="Shown in the message of the schedule.", show_default=False)
 @click.option(
-    "--name", default=_DEFAULT_NAME, metavar="NAME", help="Name of the entry; an entry of that name is replaced."
+    "--name",
+    metavar="NAME",
+    help="Name of the entry; an entry of that name is replaced.  [default: by-hand, or with --from one such as "
+    "off-2027-12-24-0000]",
 )
 @click.option("--force", is_flag=True, help="Write it even if it changes nothing.")
 @click.option("--dry-run", is_flag=True, help="Show the effect and write nothing.")
@@ -58,6 +63,9 @@ def set_override(**given: Any) -> None:
 
     Without --for and --until it ends at the next transition of the schedule itself. To keep machines beyond the end
     of a window give a later end: --on --until 20:00.
+
+    With --from it begins later, and --for, --until and the next transition count from then. Such an override is
+    written even if it changes nothing as things stand.
 
     Only this entry is written, by server-side apply, so overrides of other people and of a Git repository stay.
     """
@@ -74,7 +82,7 @@ def set_override(**given: Any) -> None:
 @timezone_option
 @cluster_options
 def clear(**given: Any) -> None:
-    """Remove overrides; by default those that this command made."""
+    """Remove overrides; by default those that this command made and that have begun."""
     from fivespot.cli.override.command import clear as run
 
     run(**given)

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Awaitable, Callable
 from contextlib import suppress
 from dataclasses import replace
+from datetime import datetime
 from typing import Any
 
 import click
@@ -19,7 +20,6 @@ from fivespot.cli.cluster.session import Session
 from fivespot.cli.cluster.targets import read_target
 from fivespot.cli.cluster.zones import RowZones, zone_for_input, zone_for_output, zones_for_rows
 from fivespot.cli.console import echo_json, table, warn
-from fivespot.cli.time_flags import read_duration, read_until
 from fivespot.contract import clean
 from fivespot.lending.kinds import ScheduleId
 from fivespot.providers.sdk import Override
@@ -27,8 +27,9 @@ from fivespot.runtime import ApiError, ConfigError, Key
 from fivespot.views.summaries import summarize_machine
 
 from .deadlines import deadline_warning, opening_warning
-from .effect import describe, earlier_close, next_close, predict
+from .effect import describe, earlier_close, opened_window, predict
 from .entries import FIELD_MANAGER, apply_entry, client_side_owner, entry_of, owners, remove_entries
+from .period import default_name, just_passed_warning, read_period, replacement_warning
 from .schedule import LiveSchedule, read_schedule
 from .trading import trading_warning
 
@@ -37,10 +38,11 @@ def set_override(
     schedule: str,
     *,
     active: bool | None,
+    start: str | None,
     duration: str | None,
     until: str | None,
     reason: str,
-    name: str,
+    name: str | None,
     force: bool,
     dry_run: bool,
     output: str,
@@ -53,28 +55,36 @@ def set_override(
         raise ConfigError("--for and --until exclude each other")
 
     async def work(session: Session, found: LiveSchedule) -> None:
-        now = found.free_start(await session.now())
-        zone = await zone_for_input(session, found.id)
-        end = (
-            now + read_duration(duration) if duration is not None else read_until(until or "nextTransition", now, zone)
+        now = await session.now()
+        if start is None:
+            now = found.free_start(now)
+        typed_in, shown_in = await zone_for_input(session, found.id), await zone_for_output(session, [found.id])
+        begin, end = read_period(start, duration, until, now, typed_in)
+        entry = Override(
+            default_name(active, begin, shown_in) if name is None else name, active, begin or now, end, reason
         )
-        entry = Override(name, active, now, end, reason)
-        effect = predict(found, entry, now, await zone_for_output(session, [found.id]))
+        effect = predict(found, entry, now, shown_in)
         facts = {"override": entry_of(entry), "effective": effect.changes}
-        if not (effect.changes or force):
+        # By the time that it begins, whatever makes a later override needless may be gone.
+        if not (effect.changes or force or begin):
             message = f"{effect.sentence}. Not written; --force writes it all the same."
             _report(output, found, message, **facts, written=False)
             return
-        close = earlier_close(found, found.overrides_with(entry), now)
-        warning = await deadline_warning(session, found.id, close, now)
-        if active and effect.changes and not warning:
-            open_until = next_close(found, found.overrides_with(entry), now)
-            warning = await opening_warning(session, found.id, open_until, now)
-        warning = "\n".join(filter(None, (await trading_warning(session, found, entry, now), warning)))
+        warnings = (
+            just_passed_warning(start, entry, now, typed_in),
+            replacement_warning(found, entry, now, shown_in),
+            await trading_warning(session, found, entry, now),
+            await _handback_warning(session, found, entry, now, effective=effect.changes),
+        )
         await apply_entry(session.client, found, entry, dry_run=dry_run)
-        outcome = " Not written (dry run)." if dry_run else "" if effect.changes else " Written all the same (--force)."
+        if dry_run:
+            outcome = " Not written (dry run)."
+        elif begin:
+            outcome = f" Written as override {entry.name}."
+        else:
+            outcome = "" if effect.changes else " Written all the same (--force)."
         message = f"{effect.sentence}.{outcome}"
-        _report(output, found, message, warning, **facts, written=not dry_run)
+        _report(output, found, message, "\n".join(filter(None, warnings)), **facts, written=not dry_run)
         if client_side_owner(found.body):
             click.echo(
                 f"warning: {found.label} comes from a manifest with overrides by client-side kubectl apply: "
@@ -85,8 +95,18 @@ def set_override(
     _run(schedule, cluster, work)
 
 
+async def _handback_warning(
+    session: Session, found: LiveSchedule, entry: Override, now: datetime, *, effective: bool
+) -> str:
+    close = earlier_close(found, found.overrides_with(entry), now)
+    warning = await deadline_warning(session, found.id, close, now)
+    if entry.active and effective and not warning:
+        return await opening_warning(session, found.id, opened_window(found, entry, now), now)
+    return warning
+
+
 def clear(schedule: str, *, names: tuple[str, ...], everything: bool, output: str, cluster: ClusterFlags) -> None:
-    """Remove overrides; by default those that this command made."""
+    """Remove overrides; by default those that this command made and that have begun."""
 
     async def work(session: Session, found: LiveSchedule) -> None:
         present = [str(entry.get("name")) for entry in found.entries]
@@ -96,17 +116,22 @@ def clear(schedule: str, *, names: tuple[str, ...], everything: bool, output: st
                 f"{found.label} has no override {', '.join(missing)}; it has: {', '.join(present) or 'none'}"
             )
         ours = [name for name in present if any(m.startswith(FIELD_MANAGER) for m in managers.get(name, ()))]
-        chosen = present if everything else list(dict.fromkeys(names)) or ours
-        if not chosen:
-            others = f"; --all or --name removes: {', '.join(present)}" if present else ""
-            _report(output, found, f"{found.label} has no override made by this command{others}", removed=[])
-            return
         now = await session.now()
+        coming = [] if everything or names else [name for name in found.coming(now) if name in ours]
+        begun = [name for name in ours if name not in coming]
+        chosen = present if everything else list(dict.fromkeys(names)) or begun
+        if not chosen:
+            which = "made by this command that has begun" if coming else "made by this command"
+            others = f"; --all or --name removes: {', '.join(present)}" if present else ""
+            _report(output, found, f"{found.label} has no override {which}{others}", removed=[])
+            return
         remaining = [entry for entry in found.overrides if entry.name not in chosen]
         warning = await deadline_warning(session, found.id, earlier_close(found, remaining, now), now)
         left = replace(await remove_entries(session.client, found, chosen), sources=found.sources)
         zone = await zone_for_output(session, [found.id])
         message = f"Removed override {', '.join(chosen)}. {describe(left, left.overrides, now, zone)}."
+        if coming:
+            message += f" What has not begun stays; --all or --name removes: {', '.join(coming)}."
         _report(output, found, message, warning, removed=chosen)
         for name in chosen:
             foreign = [m for m in managers.get(name, ()) if not m.startswith(FIELD_MANAGER)]

@@ -46,8 +46,10 @@ async def deadline_warning(session: Session, schedule: ScheduleId, close: dateti
     )
 
 
-async def opening_warning(session: Session, schedule: ScheduleId, close: datetime | None, now: datetime) -> str:
-    """Name the machines that their deadline keeps down although a schedule is open until ``close``; "" if none."""
+async def opening_warning(session: Session, schedule: ScheduleId, window: Window | None, now: datetime) -> str:
+    """Name the machines that their deadline keeps down although a schedule is open in a window; "" if none."""
+    if window is None:
+        return ""
     try:
         machines = await session.machines(schedule.namespace)
     except (ApiError, ConfigError):
@@ -59,10 +61,10 @@ async def opening_warning(session: Session, schedule: ScheduleId, close: datetim
         if summarize_machine(machine).schedule != schedule:
             continue
         situation = situation_of(machine.decode(truncate=True), now)
-        lendings = forecast_machine(situation, [Window(now, close)], Period(now, FOREVER)).lendings
-        if any(lending.too_short and lending.start is None for lending in lendings):
+        lendings = forecast_machine(situation, [window], Period(now, FOREVER)).lendings
+        if any(lending.too_short and (lending.start or now) <= window.opens for lending in lendings):
             skipped.append(machine.key.name)
-        elif situation.early_drain is not None:
+        elif situation.early_drain is not None and window.opens <= now:
             drained.append(machine.key.name)
 
     sentences = []

@@ -13,6 +13,7 @@ from functools import partial
 from itertools import islice
 from typing import Final, NamedTuple
 
+from fivespot.forecast.lending import Window
 from fivespot.providers.sdk import Override, OverrideRecord, Verdict, apply_overrides
 from fivespot.providers.sdk.overrides import OverrideTimeline, Stretch
 from fivespot.schedule import Zone
@@ -37,7 +38,7 @@ class Effect:
 
 
 class _Future(NamedTuple):
-    """A simulation: the entries of ``status.overrides`` now, and the schedule's successive states from now on."""
+    """A simulation: the entries of ``status.overrides`` now, and the schedule's successive states from some time on."""
 
     records: Sequence[OverrideRecord]
     steps: Sequence[Stretch]
@@ -50,10 +51,7 @@ def predict(schedule: LiveSchedule, override: Override, now: datetime, zone: Zon
     """
     if (why := schedule.invalid) is not None:
         return Effect(False, f"{schedule.label} is invalid, and overrides have no effect until it is corrected: {why}")
-    rule = schedule.rule(now)
-    before = _future(schedule, schedule.overrides, rule, now)
-    after = _future(schedule, schedule.overrides_with(override), rule, now)
-    return _EffectWriter(schedule, override, rule, now, zone, before, after).effect()
+    return _EffectWriter(schedule, override, now, zone).effect()
 
 
 def describe(schedule: LiveSchedule, overrides: Sequence[Override], now: datetime, zone: Zone) -> str:
@@ -78,55 +76,73 @@ def earlier_close(schedule: LiveSchedule, overrides: Sequence[Override], now: da
     return new_close
 
 
-def next_close(schedule: LiveSchedule, overrides: Sequence[Override], now: datetime) -> datetime | None:
-    """Return when a valid schedule next becomes inactive under these overrides; ``now`` if it is not active."""
-    future = _future(schedule, overrides, schedule.rule(now), now)
+def next_close(
+    schedule: LiveSchedule, overrides: Sequence[Override], now: datetime, start: datetime | None = None
+) -> datetime | None:
+    """Return the first time from ``start`` on, by default from now, at which a valid schedule is inactive."""
+    future = _future(schedule, overrides, schedule.rule(now), now, start)
     return next((step.at for step in future.steps if step.active is False), None)
 
 
-class _EffectWriter:
-    """Describes the difference between the simulations without (``before``) and with (``after``) the new override."""
+def opened_window(schedule: LiveSchedule, override: Override, now: datetime) -> Window | None:
+    """Return the window that an active override opens, or the present one if it extends that; otherwise None."""
+    overrides, start = schedule.overrides_with(override), override.begin or now
+    close = next_close(schedule, overrides, now)
+    if close is None or close > start:
+        return Window(now, close)
+    just_before = max(start - timedelta(seconds=1), now)
+    if next_close(schedule, overrides, now, just_before) != just_before:
+        return None
+    return Window(start, next_close(schedule, overrides, now, start))
 
-    def __init__(
-        self,
-        schedule: LiveSchedule,
-        override: Override,
-        rule: Callable[[datetime], Verdict] | None,
-        now: datetime,
-        zone: Zone,
-        before: _Future,
-        after: _Future,
-    ) -> None:
+
+class _EffectWriter:
+    """Describes the difference between the simulations without (``before``) and with (``after``) the new override.
+
+    Both begin when the override does.
+    """
+
+    def __init__(self, schedule: LiveSchedule, override: Override, now: datetime, zone: Zone) -> None:
         self._schedule, self._override = schedule, override
-        self._rule, self._now, self._zone = rule, now, zone
+        self._rule, self._now, self._zone = schedule.rule(now), now, zone
+        self._start = max(override.begin or now, now)
+        before, after = self._simulate(self._start)
         self._before, self._after = before.steps, after.steps
         self._record = next(record for record in after.records if record.name == override.name)
 
+    def _simulate(self, start: datetime) -> tuple[_Future, _Future]:
+        schedule = self._schedule
+        before = _future(schedule, schedule.overrides, self._rule, self._now, start)
+        return before, _future(schedule, schedule.overrides_with(self._override), self._rule, self._now, start)
+
     def effect(self) -> Effect:
-        base = verdict_at(self._rule, self._now)
+        base = verdict_at(self._rule, self._start)
         label, state = self._schedule.label, _state(self._override.active)
         if base is not None and base.final:
             return Effect(
                 False, f"{label} is {_state(base.active)} by {base.message or base.reason}: overrides have no effect"
             )
-        if not (self._differs() or self._pins(base)):
+        if self._start > self._now:
+            return self._coming_effect(base)
+        if not (_differ(self._before, self._after) or self._pins(base)):
             return Effect(False, self._why_no_change(base))
         verb = "stays" if self._before[0].active is self._override.active else "becomes"
         return Effect(True, f"{label} {verb} {state} {self._until()}")
+
+    def _coming_effect(self, base: Verdict | None) -> Effect:
+        label, start, first = self._schedule.label, self._show(self._start), self._after[0]
+        # The entry that it replaces may have decided before the start.
+        before, after = self._simulate(self._now)
+        changes = _differ(self._before, self._after) or _differ(before.steps, after.steps) or self._pins(base)
+        if first.active is not self._override.active:
+            return Effect(changes, f"override {first.override} of {label} also begins at {start}, and decides instead")
+        sentence = f"{label} will be {_state(self._override.active)} from {start} {self._until()}"
+        return Effect(changes, sentence if changes else f"{sentence}. As things stand, this override changes nothing")
 
     def _pins(self, base: Verdict | None) -> bool:
         """Whether the override pins a state that the schedule could leave at any time, as a PrometheusSchedule can."""
         decides = self._after[0].override == self._override.name
         return decides and base is not None and not base.foreseen and self._override.until != "nextTransition"
-
-    def _differs(self) -> bool:
-        # Beyond the last step of a simulation that was cut off nothing is known.
-        horizon = min((steps[-1].at for steps in (self._before, self._after) if len(steps) == _MAX_STEPS), default=None)
-        return any(
-            _active_at(self._before, step.at) is not _active_at(self._after, step.at)
-            for step in (*self._before, *self._after)
-            if horizon is None or step.at <= horizon
-        )
 
     def _until(self) -> str:
         """The end of the override, and what follows."""
@@ -140,8 +156,16 @@ class _EffectWriter:
             if self._record.open_ended:
                 return f"until the override is removed ({self._clear_command()}): its schedule never changes by itself"
             return f"until the verdict of its own schedule changes next{self._next_change_text()}"
-        following = _active_at(self._after, end)
-        if following is None:
+        return self._until_end(end)
+
+    def _until_end(self, end: datetime) -> str:
+        _, following, successor = next(step for step in reversed(self._after) if step.at <= end)
+        if following is not None and successor is not None:
+            return f"until {self._show(end)}; then it is {_state(following)} by override {successor}"
+        base = verdict_at(self._rule, end)
+        # What a schedule has announced says little about the time after an override that begins later.
+        is_guess = self._start > self._now and base is not None and not base.foreseen
+        if following is None or is_guess:
             return f"until {self._show(end)}; then its own schedule decides"
         if following is not self._override.active:
             return f"until {self._show(end)}; then it is {_state(following)} by its own schedule"
@@ -183,13 +207,14 @@ class _EffectWriter:
         return None
 
     def _next_change_text(self) -> str:
-        base = verdict_at(self._rule, self._now)
+        base = verdict_at(self._rule, self._start)
         return (
             f", which it announces for {self._show(base.until)}" if base is not None and base.until is not None else ""
         )
 
     def _clear_command(self) -> str:
-        return f"fivespot override clear {self._schedule.label} -n {self._schedule.key.namespace}"
+        name = f" --name {self._override.name}" if self._start > self._now else ""
+        return f"fivespot override clear {self._schedule.label} -n {self._schedule.key.namespace}{name}"
 
     def _show(self, instant: datetime) -> str:
         return _show_instant(instant, self._zone, self._now)
@@ -212,11 +237,25 @@ def _distance(left: timedelta) -> str:
 
 
 def _future(
-    schedule: LiveSchedule, overrides: Sequence[Override], rule: Callable[[datetime], Verdict] | None, now: datetime
+    schedule: LiveSchedule,
+    overrides: Sequence[Override],
+    rule: Callable[[datetime], Verdict] | None,
+    now: datetime,
+    start: datetime | None = None,
 ) -> _Future:
     records = apply_overrides(overrides, schedule.records, verdict_at(rule, now), rule or _no_rule, now).records
-    timeline = OverrideTimeline(records, partial(verdict_at, rule), now)
+    timeline = OverrideTimeline(records, partial(verdict_at, rule), start or now)
     return _Future(records, list(islice(timeline.stretches(), _MAX_STEPS)))
+
+
+def _differ(before: Sequence[Stretch], after: Sequence[Stretch]) -> bool:
+    # Beyond the last step of a simulation that was cut off nothing is known.
+    horizon = min((steps[-1].at for steps in (before, after) if len(steps) == _MAX_STEPS), default=None)
+    return any(
+        _active_at(before, step.at) is not _active_at(after, step.at)
+        for step in (*before, *after)
+        if horizon is None or step.at <= horizon
+    )
 
 
 def _no_rule(at: datetime) -> Verdict:

@@ -25,6 +25,8 @@ from fivespot.runtime.objects import parse_rfc3339
 
 _DERIVED: Final = ("CompositeSchedule", "ManualSchedule", "MirroredSchedule")
 """Kinds that may change before the time that they announce, because a switch or a query below them does."""
+_AT_ONCE: Final = timedelta(seconds=10)
+"""An override for now may begin a few seconds later: see :meth:`LiveSchedule.free_start`."""
 _WITHOUT_DATA: Final = (ProviderReason.CALENDAR_EXHAUSTED, ProviderReason.FEED_UNREADABLE)
 
 
@@ -103,6 +105,10 @@ class LiveSchedule:
         while now in taken:
             now += timedelta(seconds=1)
         return now
+
+    def coming(self, now: datetime) -> list[str]:
+        """Return the names of the overrides that are set to begin later."""
+        return [each.name for each in self.overrides if each.begin is not None and each.begin > now + _AT_ONCE]
 
     def rule(self, now: datetime) -> Callable[[datetime], Verdict] | None:
         """The verdict of the schedule itself at any instant, overrides left aside; None if it cannot be computed here.

@@ -59,7 +59,7 @@ def _bypassed_markets(overridden: Schedule, schedules: Sequence[Schedule], *, ac
 
 
 def _may_trade(market: Schedule, bodies: Sequence[Mapping[str, Any]], now: datetime, override: Override) -> bool:
-    verdict = verdict_at(stored_rule(market, bodies, now), now)
+    verdict = verdict_at(stored_rule(market, bodies, now), override.begin or now)
     if verdict is None or verdict.active or not isinstance(override.until, datetime):
         return True
     return verdict.until is not None and verdict.until < override.until

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Mapping
 from datetime import UTC, datetime, timedelta
 from typing import Any
@@ -231,3 +232,47 @@ def test_an_override_of_an_invalid_schedule_is_not_said_to_work(kind: str) -> No
     assert effect(found, on(EVENING)) == Effect(
         False, f"{kind}/hours is invalid, and overrides have no effect until it is corrected: spec.timezone: is wrong"
     )
+
+
+JULY = datetime(2027, 7, 5, 8, tzinfo=UTC)
+"""Monday, 10:00 in Berlin, and further ahead than a simulation from now reaches."""
+
+
+def shown_times(found: Effect) -> list[str]:
+    return re.findall(r"2027-(\d\d-\d\d \d\d:\d\d)", found.sentence)
+
+
+@pytest.mark.parametrize(
+    ("active", "until", "changes", "times"),
+    [
+        (False, JULY + timedelta(days=2), True, ["07-05 10:00", "07-07 10:00"]),
+        (False, "nextTransition", True, ["07-05 10:00", "07-06 08:00", "07-05 18:00"]),
+        (False, "forever", True, ["07-05 10:00"]),
+        (True, JULY + timedelta(hours=10), True, ["07-05 10:00", "07-05 20:00"]),
+        (True, "nextTransition", False, ["07-05 10:00", "07-05 18:00"]),
+    ],
+)
+def test_a_later_override_is_judged_from_its_start(active: bool, until: Any, changes: bool, times: list[str]) -> None:
+    found = effect(schedule(OFFICE), Override("summer", active, JULY, until))
+    assert (found.changes, shown_times(found)) == (changes, times)
+
+
+@pytest.mark.parametrize("begin", ["2027-03-01T00:00:00Z", "2027-07-05T08:00:00Z", "2027-07-05T09:00:00Z"])
+def test_the_override_that_decides_after_or_instead_of_a_later_one_is_named(begin: str) -> None:
+    other = {"name": "works", "active": True, "from": begin, "until": "forever"}
+    found = effect(schedule(OFFICE | {"overrides": [other]}), Override("summer", False, JULY, JULY + timedelta(days=5)))
+    assert "override works" in found.sentence
+    assert "own schedule" not in found.sentence
+
+
+def test_an_announcement_is_not_taken_for_the_state_after_a_later_override() -> None:
+    status = {"active": True, "nextTransitionTime": "2027-03-12T17:00:00Z"}
+    found = effect(schedule({}, "OfficeHours", status), Override("summer", False, JULY, JULY + timedelta(days=5)))
+    assert found.changes
+    assert found.sentence.endswith("its own schedule decides")
+
+
+@pytest.mark.parametrize("until", ["nextTransition", datetime(2036, 7, 9, tzinfo=UTC)])
+def test_a_start_beyond_the_calendar_of_an_exchange_is_described(until: Any) -> None:
+    found = schedule({"exchange": "XETR"}, "CapitalMarketsSchedule", {"calendar": Catalog().get("XETR").document()})
+    assert "2036-07-05" in effect(found, Override("far", True, JULY.replace(year=2036), until)).sentence
