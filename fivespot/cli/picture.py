@@ -10,6 +10,8 @@ import matplotlib as mpl
 from matplotlib.axes import Axes
 from matplotlib.backends.backend_agg import FigureCanvasAgg
 from matplotlib.figure import Figure
+from matplotlib.font_manager import FontProperties
+from matplotlib.textpath import text_to_path
 
 DPI: Final = 120
 WIDTH: Final = 11.0
@@ -17,11 +19,15 @@ ACTIVE: Final = "#1b7f5c"
 WARNING: Final = "#d9822b"
 INK: Final = "#22282d"
 FAINT: Final = "#7a858d"
+SUBTITLE_POINTS: Final = 9.5
+SUBTITLE_LINE: Final = 0.2
+"""The inches that each further line of a subtitle needs in the margin above."""
 
+_FONT: Final = "DejaVu Sans"
 _TITLE_LENGTH: Final = 62
 _SETTINGS: Final[dict[Any, Any]] = {
     "font.family": "sans-serif",
-    "font.sans-serif": ["DejaVu Sans"],
+    "font.sans-serif": [_FONT],
     "hatch.linewidth": 0.8,
     "hatch.color": WARNING,
     "savefig.bbox": None,
@@ -47,10 +53,22 @@ def picture(
         x, head = left / WIDTH, height - 0.34
         paint(figure.add_axes((x, below / height, (WIDTH - left - right) / WIDTH, (height - above - below) / height)))
         figure.text(x, head / height, label(title, _TITLE_LENGTH), fontsize=15, weight="bold", color=INK, va="center")
-        figure.text(x, (head - 0.32) / height, subtitle, fontsize=9.5, color=INK, va="center")
+        for number, line in enumerate(subtitle.splitlines()):
+            y = (head - 0.32 - number * SUBTITLE_LINE) / height
+            figure.text(x, y, line, fontsize=SUBTITLE_POINTS, color=INK, va="center")
         buffer = BytesIO()
         figure.savefig(buffer, format="png", dpi=DPI, metadata={"Software": None})
     return buffer.getvalue()
+
+
+def fits(text: str, inches: float, points: float, *, bold: bool = False) -> bool:
+    """Whether a line of text in a font of that size is no wider than that."""
+    font = FontProperties(
+        family=[_FONT], style="normal", weight="bold" if bold else "normal", stretch="normal", size=points
+    )
+    width, _, _ = text_to_path.get_text_width_height_descent(text, font, ismath=False)
+    # Letters that are fitted to pixels can be a little wider than their outlines.
+    return 1.04 * width / 72 <= inches
 
 
 def label(text: str, length: int) -> str:

@@ -59,7 +59,7 @@ def as_text(report: Report, *, all_namespaces: bool, width: int | None = None) -
         return [*[namespace] * (all_namespaces or by_namespace), *[name] * (not by_namespace), *shown]
 
     lines = [line("NAMESPACE", report.by.upper(), headings)]
-    lines += [line(row.namespace, row.name, _cells(row, report.zone)) for row in report.rows]
+    lines += [line(row.namespace, shown_name(report, row), _cells(row, report.zone)) for row in report.rows]
     if len(report.rows) > 1:
         lines.append(["TOTAL", *line("", "", total_cells)[1:]])
     shown = fitted_table(lines, width, names=len(lines[0]) - len(headings)) if width else table(lines)
@@ -90,6 +90,11 @@ def as_csv(report: Report) -> str:
         namespace, name = (f"'{each}" if _NOT_TEXT.match(each) else each for each in (row.namespace, row.name))
         writer.writerow({"namespace": namespace, "name": name, "timezone": report.zone.name, **_values(row)})
     return text.getvalue()
+
+
+def shown_name(report: Report, row: Row) -> str:
+    """Return a row's name for people. A group keeps its ``Group/``, which tells it from a user of the same name."""
+    return row.name.removeprefix("User/") if report.by == "owner" else row.name
 
 
 def up_on_time(row: Row) -> str:
@@ -168,7 +173,8 @@ def _notes(report: Report) -> Iterator[str]:
     if len(report.rows) > 1 and any(total.badness):
         worst = max(report.rows, key=lambda row: row.badness)
         shares_namespace = all(row.namespace == worst.namespace for row in report.rows)
-        name = worst.name if shares_namespace else "/".join(filter(None, (worst.namespace, worst.name)))
+        name = shown_name(report, worst)
+        name = name if shares_namespace else "/".join(filter(None, (worst.namespace, name)))
         yield f"The worst is {name}: {faults(worst)}."
     for setting, where, enough in report.too_short:
         yield f"The {setting} of {listed(where)} is too short. Raise it to {_advice(enough)}."

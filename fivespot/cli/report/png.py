@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import math
-import textwrap
 from collections.abc import Sequence
 from datetime import date
 from typing import Final
@@ -12,16 +11,20 @@ from matplotlib.axes import Axes
 from matplotlib.collections import PatchCollection
 from matplotlib.patches import Patch, Rectangle
 
-from fivespot.cli.picture import FAINT, INK, label, picture
+from fivespot.cli.picture import FAINT, INK, SUBTITLE_LINE, SUBTITLE_POINTS, WIDTH, fits, label, picture
 from fivespot.views.report.nights import Night, Outcome, dates, nights
 from fivespot.views.report.rows import Report, Row
 from fivespot.views.wall_clock import local
 from fivespot.views.wording import count
 
-from .formats import back_on_time, faults, hours_had, not_back_yet, up_on_time
+from .formats import back_on_time, faults, hours_had, not_back_yet, shown_name, up_on_time
 
 _MAX_ROWS: Final = 60
 _MARGINS: Final = (1.9, 2.9, 1.4, 1.0)
+_EDGE: Final = 0.1
+"""The inches that text keeps from the edge of the picture."""
+_FAULTS_AT: Final = 1.17
+"""Where the words on what went wrong begin, in widths of the grid."""
 _LEGEND_COLUMNS: Final = 7
 _ROW_INCHES: Final = 0.21
 _LATE: Final = (
@@ -65,8 +68,44 @@ def draw(report: Report) -> bytes:
     parts += [f"{up_on_time(total)} up on time"] * bool(total.starts)
     if total.since and total.since > report.start:
         parts.append(f"partly counted since {local(report.zone, total.since):%Y-%m-%d}")
-    height = _MARGINS[2] + _MARGINS[3] + max(len(rows), 1) * _ROW_INCHES
-    return picture(f"Nights lent in {report.title}", "   ·   ".join(parts), height, _MARGINS, paint)
+    headline = _in_lines(parts)
+    left, right, above, below = _MARGINS
+    above += (len(headline) - 1) * SUBTITLE_LINE
+    height = above + below + max(len(rows), 1) * _ROW_INCHES
+    return picture(f"Nights lent in {report.title}", "\n".join(headline), height, (left, right, above, below), paint)
+
+
+def _in_lines(parts: Sequence[str]) -> list[str]:
+    """Join the parts of the headline, on as many lines as they need."""
+    lines = [parts[0]]
+    for part in parts[1:]:
+        longer = f"{lines[-1]}   ·   {part}"
+        if fits(longer, WIDTH - _MARGINS[0] - _EDGE, SUBTITLE_POINTS):
+            lines[-1] = longer
+        else:
+            lines.append(part)
+    return lines
+
+
+def _row_label(report: Report, row: Row, *, with_namespace: bool, bold: bool) -> str:
+    """Return a row's name. One that is too long loses its middle, because names tend to differ at their ends."""
+    name = shown_name(report, row)
+    name = f"{row.namespace}/{name}" if with_namespace and name else name or row.namespace
+    shown, kept = name, min(len(name) // 2, 20)
+    while not fits(shown, _MARGINS[0] - _EDGE, 8, bold=bold):
+        shown, kept = f"{name[:kept]}…{name[-kept:]}", kept - 1
+    return label(shown, len(shown))
+
+
+def _what_went_wrong(row: Row) -> str:
+    """Name as many of a row's faults as fit beside it."""
+    room = _MARGINS[1] - (_FAULTS_AT - 1) * (WIDTH - _MARGINS[0] - _MARGINS[1]) - _EDGE / 2
+    shown = ", ".join(filter(None, (not_back_yet(row), faults(row))))
+    parts = shown.split(", ")
+    while len(parts) > 1 and not fits(shown, room, 7.5):
+        parts.pop()
+        shown = f"{', '.join(parts)} …"
+    return shown
 
 
 def _frame(axes: Axes, report: Report, rows: Sequence[Row], days: Sequence[date]) -> None:
@@ -75,8 +114,9 @@ def _frame(axes: Axes, report: Report, rows: Sequence[Row], days: Sequence[date]
     axes.xaxis.tick_top()
     axes.set_xticks(range(len(days)), [f"{'MTWTFSS'[day.weekday()]}\n{day.day}" for day in days], fontsize=7)
     several = len({row.namespace for row in report.rows}) > 1
-    names = (f"{row.namespace}/{row.name}" if several and row.name else row.name or row.namespace for row in rows)
-    axes.set_yticks(range(len(rows)), [label(name, 26) for name in names], fontsize=8)
+    worst = rows[0] if rows and any(rows[0].badness) else None
+    names = [_row_label(report, row, with_namespace=several, bold=row is worst) for row in rows]
+    axes.set_yticks(range(len(rows)), names, fontsize=8)
     axes.tick_params(length=0, colors=INK, pad=4)
     for spine in axes.spines.values():
         spine.set_visible(False)
@@ -86,12 +126,10 @@ def _frame(axes: Axes, report: Report, rows: Sequence[Row], days: Sequence[date]
         if row.since and not row.totals.lacking:
             hours = f"{row.totals.ready_seconds / 3600:,.0f} of {row.totals.offered_seconds / 3600:,.0f} h"
         axes.text(1.15, number, hours, transform=place, fontsize=8, va="center", ha="right", color=INK)
-        wrong = ", ".join(filter(None, (not_back_yet(row), faults(row))))
-        words = textwrap.shorten(wrong, 36, placeholder=" …") if row.since else "no record"
-        worst = not number and any(row.badness)
-        name.set_fontweight("bold" if worst else "normal")
+        words = _what_went_wrong(row) if row.since else "no record"
+        name.set_fontweight("bold" if row is worst else "normal")
         colour = _LATE[-1][1] if row.totals.late_handbacks else INK if any(row.badness) else FAINT
-        axes.text(1.17, number, words, transform=place, fontsize=7.5, va="center", color=colour)
+        axes.text(_FAULTS_AT, number, words, transform=place, fontsize=7.5, va="center", color=colour)
 
 
 def _cell(axes: Axes, column: int, row: int, night: Night) -> Rectangle:

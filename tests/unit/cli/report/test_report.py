@@ -3,11 +3,13 @@
 from __future__ import annotations
 
 import csv
+import io
 import re
 from dataclasses import replace
 from datetime import UTC, datetime, timedelta
 
 import pytest
+from matplotlib.image import imread
 
 from fivespot.cli.demo.sample import HOURS, STAND_INS
 from fivespot.cli.report.formats import as_csv, as_json, as_text
@@ -116,7 +118,7 @@ def test_a_narrow_table_has_every_figure_and_the_whole_of_a_long_name(width, nam
     report = build_report([host, replace(FLEET[0], owners=["User/ana"])], "2027-01", "owner", NOW)
     wide, narrow = (as_text(report, all_namespaces=namespaces, width=each) for each in (None, width))
     assert max(map(len, narrow.splitlines())) <= width < max(map(len, wide.splitlines()))
-    for name in ("TOTAL", "a  ") if namespaces else ("TOTAL", "User/ana", "User/z"):
+    for name in ("TOTAL", "a  ") if namespaces else ("TOTAL", "ana", "zzz"):
         assert sorted(figures(narrow, name)) == sorted(figures(wide, name)) != []
     assert figures(narrow, "TOTAL") == figures(wide, "TOTAL")
     assert narrow.split("\n\n")[1].count("z") == owner.count("z")
@@ -153,6 +155,31 @@ def test_the_picture_shows_the_figures() -> None:
     pictures = [draw(build_report(FLEET, month, "machine", NOW)) for month in ("2027-01", "2027-01", "2027-02")]
     assert pictures[0].startswith(b"\x89PNG")
     assert pictures[0] == pictures[1] != pictures[2]
+
+
+def troubled_owners():
+    detail = {"since": "2027-01-05T00:00:00Z", "monthMarks": "2027-01 m2 i3 u4 n5 q1\n"}
+    host = record("host", "2027-01 9000000 110 11 80 22 900 90\n", since=detail["since"], detail=detail)
+    owners = ["User/" + "W" * 60 + "@example.com", "User/ida", "Group/ida"]
+    return build_report([replace(host, owners=owners)], "2027-01", "owner", NOW)
+
+
+def test_people_read_a_users_bare_name_and_programs_its_kind_too() -> None:
+    report = troubled_owners()
+    report = replace(report, rows=report.rows[::-1])
+    text = as_text(report, all_namespaces=False)
+    assert ("User/" in text, "\nida " in text, "\nGroup/ida " in text) == (False, True, True)
+    assert "User/ida" in as_csv(report)
+    assert "User/ida" in [row["name"] for row in as_json(report)["rows"]]
+
+
+@pytest.mark.costly
+def test_no_text_runs_out_of_the_picture() -> None:
+    report = troubled_owners()
+    totals = report.total.totals._replace(lacking=0, offered_seconds=10**9, unmanaged_seconds=10**8)
+    report = replace(report, total=replace(report.total, totals=totals, not_back=["host"] * 1200))
+    pixels = imread(io.BytesIO(draw(report)))
+    assert pixels[:, :4].min() == pixels[:, -4:].min() == 1
 
 
 def test_the_report_shows_what_the_controller_recorded(rig, tmp_path) -> None:
