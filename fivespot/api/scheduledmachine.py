@@ -373,6 +373,8 @@ COLUMNS: Final = (
     Column("NotConfirmed", "string", ".status.unconfirmedHandbacks[0].reason"),
     Column("FreeSince", "string", ".status.host.vacatedTime", priority=1),
     Column("StartMissed", "string", '.status.conditions[?(@.type=="StartMissed")].reason'),
+    # Only HostVacated has this reason. NotConfirmed shows it too, but only once the Machine is gone.
+    Column("Unreachable", "string", '.status.conditions[?(@.reason=="HostSilent")].reason'),
 )
 
 

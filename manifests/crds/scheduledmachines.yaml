@@ -1253,3 +1253,6 @@ spec:
     - name: StartMissed
       type: string
       jsonPath: .status.conditions[?(@.type=="StartMissed")].reason
+    - name: Unreachable
+      type: string
+      jsonPath: .status.conditions[?(@.reason=="HostSilent")].reason

@@ -66,9 +66,10 @@ def test_get_shows_the_columns_of_5_spot_and_more_when_wide(rig: Rig, kubectl: K
         "LATE",
         "NOTCONFIRMED",
         "STARTMISSED",
+        "UNREACHABLE",
     ]
     assert re.fullmatch(r"\d+s", shown.pop("AGE"))
-    assert shown.pop("LATE") == shown.pop("NOTCONFIRMED") == shown.pop("STARTMISSED") == ""
+    assert shown.pop("LATE") == shown.pop("NOTCONFIRMED") == shown.pop("STARTMISSED") == shown.pop("UNREACHABLE") == ""
     assert shown.pop("SCHEDULENAME") == columns(kubectl("get", "tbss"))["NAME"]
     assert list(shown.values()) == ["web", "Active", "false", "true", "true", "TimeBasedSpotSchedule", "false"]
     rig.node_ready()

@@ -102,6 +102,7 @@ def test_get_shows_the_columns_that_people_know(installed: ControlPlane) -> None
         "LATE",
         "NOTCONFIRMED",
         "STARTMISSED",
+        "UNREACHABLE",
     ]
     assert narrow[1][:7] == ["sample", "ShuttingDown", "true", "false", "true", "TimeBasedSpotSchedule", "false"]
     wide = kubectl("get", "sm", "-n", namespace, "-o", "wide")

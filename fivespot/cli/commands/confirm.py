@@ -18,6 +18,7 @@ def confirm(**given: Any) -> None:
 
     Check on the server that no kubelet and no Pod of the cluster runs. The confirmation names the uid of one Machine,
     so it counts for no later night. --uid is needed only if several hand-backs of the machine are not confirmed.
+    A hand-back can be confirmed once its Machine is gone.
 
     sms/NAME confirms every open hand-back of that set's members, as after an outage. Check all those servers first.
 

@@ -71,6 +71,7 @@ def test_the_machine_kind_has_the_existing_names_and_columns() -> None:
         ("Late", "string", '.status.conditions[?(@.type=="Late")].reason'),
         ("NotConfirmed", "string", ".status.unconfirmedHandbacks[0].reason"),
         ("StartMissed", "string", '.status.conditions[?(@.type=="StartMissed")].reason'),
+        ("Unreachable", "string", '.status.conditions[?(@.reason=="HostSilent")].reason'),
     ]
     wide = [name for name, _, _ in columns_of(definition, wide=True)]
     assert wide == ["AsWanted", "Reason", "NextCleanup", "BackBy", "Launchable", "Message", "FreeSince"]

@@ -6,6 +6,7 @@ import asyncio
 import csv
 import io
 import itertools
+import json
 import re
 from contextlib import AsyncExitStack
 from datetime import datetime, timedelta
@@ -15,6 +16,7 @@ import pytest
 from structlog.testing import capture_logs
 
 from fivespot.api import names, scheduledmachineset
+from fivespot.apiserver import ApiRequest
 from fivespot.cli.board.model import Board
 from fivespot.cli.board.view import _MARKS, _mark
 from fivespot.cli.demo.sample import STAND_INS, embedded_spec
@@ -30,6 +32,7 @@ from fivespot.views.summaries import summarize_machine
 from support.fleet import SCHEDULED_MACHINES
 from support.health_check import health_check
 from support.page import shown
+from support.targets import TABLE
 from support.ui_fleet import HOURS
 
 pytestmark = pytest.mark.contract("B4.10")
@@ -106,10 +109,19 @@ class Lab:
     def metrics(self):
         return self.manager.context.metrics.render().decode()
 
+    def row(self):
+        """Return the cells of ``kubectl get sm desk`` by their columns."""
+        path = f"/apis/{SCHEDULED_MACHINES.api_version}/namespaces/{self.rig.namespace}/scheduledmachines/desk"
+        request = ApiRequest.of("GET", path, headers={"accept": TABLE})
+        table = json.loads(self.rig.do(self.rig.cluster.server.handle(request)).body)
+        cells = zip(table["columnDefinitions"], table["rows"][0]["cells"], strict=True)
+        return {column["name"]: cell for column, cell in cells if not column.get("priority")}
+
     def is_unconfirmed(self):
         """Whether the views show the hand-back as not confirmed. They all have to agree."""
         rig = self.rig
         summary = summarize_machine(rig.do(rig.client.get(SCHEDULED_MACHINES, Key(rig.namespace, "desk"))))
+        row = self.row()
         opinions = {
             "why": rig.run("why desk").exit_code == 1,
             "why of the set": rig.run("why sms/lab").exit_code == 1,
@@ -118,6 +130,7 @@ class Lab:
             "doctor": [each["code"] for each in self.doctor()["findings"]] == ["NotConfirmed"],
             "board": _MARKS[_mark(summary)] == "with a problem",
             "set": rig.of(SETS, "lab").status.get("notConfirmed") == 1,
+            "get": bool(row["NotConfirmed"] or row["Unreachable"]),
             "owner": self.standing()["title"].startswith(("Return not confirmed", "Unreachable since")),
             "alert": f'fivespot_machine_not_confirmed{{name="desk",namespace="{rig.namespace}"' in self.metrics(),
         }
@@ -209,6 +222,27 @@ def test_a_confirmation_ends_one_hand_back_and_no_later_one(rig, lab):
     lab.until(65)
     assert not lab.is_unconfirmed()
     assert rig.json("report desk")["total"]["unconfirmedHandbacks"] == 2
+
+
+@pytest.mark.costly
+@pytest.mark.parametrize("guarded", [False, True])
+def test_a_lost_server_shows_in_its_row_and_is_confirmed_once_its_machine_is_gone(rig, lab, guarded):
+    lab.lend(guarded=guarded, deleteAfterSeconds=600)
+    assert "NOTCONFIRMED" not in rig.refusal("confirm desk")
+    lab.call(lab.host.fail, "cut off")
+    lab.until(22)
+    row = lab.row()
+    assert row["Unreachable" if guarded else "Late"]
+    assert bool(row["NotConfirmed"] or row["Unreachable"]) is ("notConfirmed" in rig.of(SETS, "lab").status)
+    for name in ("desk", "sms/lab"):
+        assert re.search("desk.*NOTCONFIRMED", rig.refusal(f"confirm {name}"))
+
+    lab.until(35)
+    assert lab.row()["NotConfirmed"]
+    confirmed = rig.run("confirm desk")
+    assert (confirmed.exit_code, confirmed.stderr) == (0, "")
+    lab.until(36)
+    assert not lab.is_unconfirmed()
 
 
 def move_to_another_server(rig):
