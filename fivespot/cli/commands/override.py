@@ -5,6 +5,7 @@ from __future__ import annotations
 from typing import Any
 
 import click
+from click.core import ParameterSource
 
 from fivespot.cli.suggestions import SuggestingGroup
 
@@ -49,9 +50,10 @@ def override() -> None:
 @click.option("--reason", metavar="TEXT", default="", help="Shown in the message of the schedule.", show_default=False)
 @click.option(
     "--name",
+    default="by-hand",
     metavar="NAME",
-    help="Name of the entry; an entry of that name is replaced.  [default: by-hand, or with --from one such as "
-    "off-2027-12-24-0000]",
+    help="Name of the entry; an entry of that name is replaced. With --from the default is its start, such as "
+    "off-2027-12-24-0000.",
 )
 @click.option("--force", is_flag=True, help="Write it even if it changes nothing.")
 @click.option("--dry-run", is_flag=True, help="Show the effect and write nothing.")
@@ -71,6 +73,9 @@ def set_override(**given: Any) -> None:
     """
     from fivespot.cli.override.command import set_override as run
 
+    is_named = click.get_current_context().get_parameter_source("name") is not ParameterSource.DEFAULT
+    if given["start"] is not None and not is_named:
+        given["name"] = None
     run(**given)
 
 

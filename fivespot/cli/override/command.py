@@ -29,7 +29,7 @@ from fivespot.views.summaries import summarize_machine
 from .deadlines import deadline_warning, opening_warning
 from .effect import describe, earlier_close, opened_window, predict
 from .entries import FIELD_MANAGER, apply_entry, client_side_owner, entry_of, owners, remove_entries
-from .period import default_name, just_passed_warning, read_period, replacement_warning
+from .period import just_passed_warning, name_by_start, read_period, replacement_warning
 from .schedule import LiveSchedule, read_schedule
 from .trading import trading_warning
 
@@ -48,7 +48,7 @@ def set_override(
     output: str,
     cluster: ClusterFlags,
 ) -> None:
-    """Add an override, or replace the one of its name."""
+    """Add an override, or replace the one of its name. Without a name, it is named by its start."""
     if active is None:
         raise ConfigError("--on or --off is required")
     if duration is not None and until is not None:
@@ -60,9 +60,8 @@ def set_override(
             now = found.free_start(now)
         typed_in, shown_in = await zone_for_input(session, found.id), await zone_for_output(session, [found.id])
         begin, end = read_period(start, duration, until, now, typed_in)
-        entry = Override(
-            default_name(active, begin, shown_in) if name is None else name, active, begin or now, end, reason
-        )
+        entry_name = name_by_start(active, begin or now, shown_in) if name is None else name
+        entry = Override(entry_name, active, begin or now, end, reason)
         effect = predict(found, entry, now, shown_in)
         facts = {"override": entry_of(entry), "effective": effect.changes}
         # By the time that it begins, whatever makes a later override needless may be gone.

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from datetime import datetime
-from typing import Final
 
 from fivespot.cli.time_flags import passed_start, read_duration, read_from, read_until
 from fivespot.cli.zones import stamp
@@ -13,8 +12,6 @@ from fivespot.schedule import Zone
 from fivespot.views.wall_clock import local
 
 from .schedule import LiveSchedule
-
-_NAME_FOR_NOW: Final = "by-hand"
 
 
 def read_period(
@@ -30,10 +27,8 @@ def read_period(
     return begin, read_until(until or "nextTransition", now, zone, begin)
 
 
-def default_name(active: bool, begin: datetime | None, zone: Zone) -> str:
+def name_by_start(active: bool, begin: datetime, zone: Zone) -> str:
     """Name an override that begins later by its start, so that it neither replaces another nor is replaced."""
-    if begin is None:
-        return _NAME_FOR_NOW
     return f"{'on' if active else 'off'}-{local(zone, begin):%Y-%m-%d-%H%M}"
 
 
