@@ -4,6 +4,8 @@ from __future__ import annotations
 
 import pytest
 
+from fivespot.api import names
+
 
 @pytest.fixture
 def servers(lab):
@@ -44,3 +46,23 @@ def test_no_address_chooses_a_machine_that_is_still_on_its_earlier_server(lab):
         assert "lab-1" in lab.rig.refusal(f"reclaim {address} --for 1h")
     lab.until(2, "07:30")
     assert lab.rig.json("why 198.51.100.77")["machine"] == "default/lab-1"
+
+
+def test_no_address_chooses_a_machine_whose_earlier_server_is_not_confirmed_as_back(lab):
+    earlier, later = "192.0.2.101", "198.51.100.77"
+    lab.until(2, "06:40")
+    lab.lend({"address": earlier})
+    lab.until(2, "06:43")
+    lab.set_fault(1, "off")
+    lab.until(2, "07:05")
+    machine = lab.rig.named("lab-1")
+    machine.edit(infrastructureSpec={"spec": {"address": later}})
+    lab.rig.wait(10)
+    assert machine.present() == []
+    for each in (earlier, later):
+        assert "lab-1" in lab.rig.refusal(f"reclaim {each} --for 1h")
+    [handback] = machine.status["unconfirmedHandbacks"]
+    machine.annotate({names.ANNOTATION_CONFIRMED: handback["machineUID"]})
+    lab.rig.wait(10)
+    assert "lab-1" not in lab.rig.refusal(f"why {earlier}")
+    assert lab.rig.json(f"why {later}")["machine"] == "default/lab-1"

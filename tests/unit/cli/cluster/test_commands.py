@@ -23,6 +23,7 @@ from fivespot.providers.changefreeze.feeds import CONFIG_MAPS
 from fivespot.providers.registry import shipped_resource
 from fivespot.runtime import Cache, ConfigError, Key, Resource, merge_patch
 from fivespot.testing.cluster.transport import ServerTransport
+from fivespot.views.whereabouts import Whereabouts
 from harness.providers import provider_crd
 from support.fleet import SCHEDULED_MACHINES, SCHEDULES, SWITCHES
 from support.rig import Rig
@@ -141,7 +142,7 @@ def test_a_watch_prints_changes_only_and_outlives_a_deletion(rig: Rig) -> None:
     assert len(shown) == 1
     rig.of(SWITCHES, "hours").edit(enabled=False)
     rig.wait(15)
-    assert " back" in shown[-1].partition(". ")[0]
+    assert shown[-1].startswith(f"{rig.namespace}/web is {Whereabouts.BACK} ")
     rig.delete()
     rig.wait(70)
     assert sum("there is no ScheduledMachine web" in line for line in shown) == 1

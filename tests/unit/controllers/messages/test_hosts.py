@@ -138,6 +138,22 @@ async def test_a_former_address_is_not_back_while_another_machine_is_on_it(tmp_p
         assert post.titles(OWNER)[1:] == ["Your server web is back"]
 
 
+@pytest.mark.contract("G2")
+async def test_a_confirmation_does_not_make_a_former_address_back_that_is_lent_again(tmp_path):
+    async with lent_with_messages(tmp_path, guard=False) as (night, post):
+        night.host.fail("cut off")
+        await night.until(21)
+        [handback] = night.status.unconfirmed
+        night.rig.edit(enabled=False, infrastructureSpec={"spec": {"address": "spare.example"}})
+        night.host.recover()
+        night.lend("desk", (22, 40), guard=False)
+        await night.until(22.1)
+        night.rig.annotate({names.ANNOTATION_CONFIRMED: handback.machine_uid})
+        await night.until(27)
+        assert night.host.running
+        assert post.counts()[OWNER] == 1, post.titles(OWNER)
+
+
 @pytest.mark.contract("G1")
 async def test_a_booking_of_the_next_address_does_not_make_the_present_server_late(tmp_path):
     spare = {"spec": {"address": "spare.example"}}

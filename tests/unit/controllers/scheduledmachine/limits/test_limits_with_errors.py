@@ -12,7 +12,7 @@ from fivespot.controllers.scheduledmachine import MachineSettings
 from fivespot.controllers.scheduledmachine.settings import ActivationLimits
 from fivespot.testing.cluster import EmbeddedCluster
 from fivespot.testing.faults import Fail, Fault, Latency, Refuse, Reset, Rule
-from support.fleet import MACHINES, add_machine, counts
+from support.fleet import MACHINES, add_machine, add_switch, counts, turn
 from support.rig import OfManager, Rig, one_machine
 
 
@@ -82,6 +82,31 @@ async def test_the_next_leader_counts_a_machine_that_went_while_no_manager_ran(f
                 await asyncio.sleep(wait - 5)
                 assert not deletions.sent
             await asyncio.sleep(10)
+            assert len(deletions.sent) == 1
+
+
+@pytest.mark.contract("B8.6")
+async def test_the_next_leader_counts_a_removal_that_lasted_into_the_next_window(fivespot_cluster):
+    settings = {"max_deletions_per_minute": 1}
+    async with one_machine(
+        fivespot_cluster, settings=settings, gracefulShutdownTimeout="0s", nodeDrainTimeout="0s"
+    ) as rig:
+        await add_switch(rig.system, "other", enabled=True)
+        await add_machine(rig.system, "other", "other", kind="ManualSchedule", gracefulShutdownTimeout="0s")
+        rig.of(MACHINES).patch(metadata={"finalizers": [*rig.machine()["metadata"]["finalizers"], "example.com/slow"]})
+        rig.active(False)
+        await asyncio.sleep(610)
+        assert rig.condition("Late")["reason"] == "HandbackOverdue"
+        rig.active(True)
+        await asyncio.sleep(1)
+        await rig.running.kill()
+        rig.let_machine_go()
+        await turn(rig.system, "other", on=False)
+        deletions = rig.watch("delete", "machines")
+        async with rig.manager(machine_settings=MachineSettings(**settings)):
+            await asyncio.sleep(50)
+            assert not deletions.sent
+            await asyncio.sleep(20)
             assert len(deletions.sent) == 1
 
 
