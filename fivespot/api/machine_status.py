@@ -110,6 +110,10 @@ class LentServer(ApiModel):
     """Identity of a server that a pool has chosen."""
     stop_time: Timestamp | None = None
     """Time at which the guard frees the host, as last sent. Absent while the host has no time of its own."""
+    stop_time_changed: Timestamp | None = None
+    """Time at which stopTime changed. A host that was silent by then goes by formerStopTime."""
+    former_stop_time: Timestamp | None = None
+    """The stopTime before that change. Absent if the host had no time of its own."""
     silent_since: Timestamp | None = None
     """Time from which the cluster has heard nothing of a guarded host."""
     join_broke_off: bool | None = None

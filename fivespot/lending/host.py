@@ -35,7 +35,7 @@ from __future__ import annotations
 
 from datetime import datetime, timedelta
 from enum import Enum, auto
-from typing import Final
+from typing import Any, Final
 
 import msgspec
 
@@ -56,6 +56,8 @@ _MAX_UNCONFIRMED: Final = 8
 """A machine that draws on a pool can add an unconfirmed hand-back each night. The latest are kept."""
 _BOOKING_MARGIN: Final = timedelta(minutes=1)
 """A guard that stops no more than this ahead of a booking does so for that booking."""
+_OF_SILENCE: Final = ("stop_time", "stop_time_changed", "former_stop_time", "silent_since")
+"""The fields that an unconfirmed hand-back has only while its guard is relied on."""
 
 
 class HostState(Enum):
@@ -215,16 +217,15 @@ def _is_gone(evidence: HostStatus, facts: HostFacts) -> bool:
 
 def as_unconfirmed(evidence: HostStatus, now: datetime) -> UnconfirmedHandback:
     """Convert ``status.host`` to an entry of ``status.unconfirmedHandbacks``, for a Machine that is gone now."""
-    return UnconfirmedHandback(
+    handback = UnconfirmedHandback(
         machine_uid=evidence.machine_uid,
         server=evidence.server,
         provider_id=evidence.provider_id,
         reason=evidence.unconfirmed_reason,
         since=now,
-        stop_time=evidence.stop_time if evidence.silent else None,
-        silent_since=evidence.silent_since if evidence.silent else None,
         join_broke_off=evidence.join_broke_off,
     )
+    return replace(handback, **{name: getattr(evidence, name) for name in _OF_SILENCE}) if evidence.silent else handback
 
 
 def _escalate_silent_handback(handback: UnconfirmedHandback, facts: HostFacts) -> UnconfirmedHandback:
@@ -236,7 +237,8 @@ def _escalate_silent_handback(handback: UnconfirmedHandback, facts: HostFacts) -
     due_back = facts.now if abandoned else facts.due_back
     if due_back is None or handback.stop_time <= max(due_back, facts.now):
         return handback
-    return replace(handback, reason=Reason.NO_RECEIPT.value, stop_time=None, silent_since=None)
+    forgotten: dict[str, Any] = dict.fromkeys(_OF_SILENCE)
+    return replace(handback, reason=Reason.NO_RECEIPT.value, **forgotten)
 
 
 def _after_machine_gone(evidence: HostStatus) -> HostStatus:
@@ -245,7 +247,8 @@ def _after_machine_gone(evidence: HostStatus) -> HostStatus:
 
 
 def _without_unconfirmed(evidence: HostStatus) -> HostStatus:
-    return replace(evidence, unconfirmed_reason="", silent_since=None, stop_time_advanced=None, join_broke_off=False)
+    evidence = replace(evidence, stop_time_advanced=None, stop_time_changed=None, former_stop_time=None)
+    return replace(evidence, unconfirmed_reason="", silent_since=None, join_broke_off=False)
 
 
 def _observe_machine(evidence: HostStatus | None, machine: MachineView, facts: HostFacts) -> HostStatus:

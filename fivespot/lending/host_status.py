@@ -27,6 +27,9 @@ class LentServer(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True, 
     provider_id: str = msgspec.field(default="", name="providerID")
     stop_time: _Instant | None = None
     """When the guard, a script on the server, stops the Pods."""
+    stop_time_changed: _Instant | None = None
+    """When ``stop_time`` replaced ``former_stop_time``. Both stay while the guard may not have heard of that."""
+    former_stop_time: _Instant | None = None
     silent_since: _Instant | None = None
     """Since when the server is unreachable."""
     join_broke_off: bool = False

@@ -38,6 +38,8 @@ def with_sent_time(evidence: HostStatus, sent: datetime | None, first: datetime 
     """
     unrecorded = evidence.stop_time_advanced is None and _is_earlier(sent, first)
     advanced = unrecorded or _is_earlier(sent, evidence.stop_time)
+    if sent != evidence.stop_time and _has_heard_last_change(evidence):
+        evidence = replace(evidence, stop_time_changed=now, former_stop_time=evidence.stop_time)
     return replace(evidence, stop_time=sent, stop_time_advanced=now if advanced else evidence.stop_time_advanced)
 
 
@@ -45,7 +47,20 @@ def with_silence(evidence: HostStatus, silent_since: datetime | None, now: datet
     """Note since when the host is unreachable. A host that comes back needs time to read a stop time that it missed."""
     if silent_since is None and not _has_latest_stop_time(evidence):
         evidence = replace(evidence, stop_time_advanced=now)
+    if silent_since is None and not _has_heard_last_change(evidence):
+        evidence = replace(evidence, stop_time_changed=now)
     return replace(evidence, silent_since=silent_since)
+
+
+def heard_stop_times(server: LentServer) -> set[datetime | None]:
+    """Return the stop times of which the guard has one. There are two if a change came just before an outage."""
+    changed, silent_since = server.stop_time_changed, server.silent_since
+    if changed is None and isinstance(server, HostStatus) and not _has_latest_stop_time(server):
+        # A manager before 0.10.0 kept no former time.
+        return {server.stop_time, None}
+    if changed is None or silent_since is None or _has_heard_last_change(server):
+        return {server.stop_time}
+    return {server.former_stop_time} if silent_since <= changed else {server.former_stop_time, server.stop_time}
 
 
 def guard_meets_deadline(evidence: HostStatus, deadline: datetime | None) -> bool:
@@ -101,6 +116,12 @@ def _has_latest_stop_time(evidence: HostStatus) -> bool:
     if evidence.stop_time_advanced is None or evidence.silent_since is None:
         return True
     return evidence.stop_time_advanced + _PROPAGATION_TIME <= evidence.silent_since
+
+
+def _has_heard_last_change(server: LentServer) -> bool:
+    if server.stop_time_changed is None or server.silent_since is None:
+        return True
+    return server.stop_time_changed + _PROPAGATION_TIME <= server.silent_since
 
 
 def _is_earlier(time: datetime | None, other: datetime | None) -> bool:

@@ -801,6 +801,16 @@ spec:
                     type: string
                     format: date-time
                     maxLength: 64
+                  stopTimeChanged:
+                    description: Time at which stopTime changed. A host that was silent by then goes by formerStopTime.
+                    type: string
+                    format: date-time
+                    maxLength: 64
+                  formerStopTime:
+                    description: The stopTime before that change. Absent if the host had no time of its own.
+                    type: string
+                    format: date-time
+                    maxLength: 64
                   silentSince:
                     description: Time from which the cluster has heard nothing of a guarded host.
                     type: string
@@ -865,6 +875,16 @@ spec:
                     stopTime:
                       description: Time at which the guard frees the host, as last sent. Absent while the host has
                         no time of its own.
+                      type: string
+                      format: date-time
+                      maxLength: 64
+                    stopTimeChanged:
+                      description: Time at which stopTime changed. A host that was silent by then goes by formerStopTime.
+                      type: string
+                      format: date-time
+                      maxLength: 64
+                    formerStopTime:
+                      description: The stopTime before that change. Absent if the host had no time of its own.
                       type: string
                       format: date-time
                       maxLength: 64
