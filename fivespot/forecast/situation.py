@@ -16,7 +16,6 @@ import msgspec
 
 from fivespot.api import ConditionType, Reason
 from fivespot.contract.reclaim import Reclaim
-from fivespot.controllers.scheduledmachine import read_shortest_grace
 from fivespot.lending.bookings import MAX_RECLAIMS
 from fivespot.lending.control_inputs import (
     NO_EXTERNAL_CONTROLS,
@@ -101,7 +100,7 @@ def read_situation(
         handback=read_handback(spec),
         grace=read_duration(spec.get("gracefulShutdownTimeout")),
         drain=read_duration(spec.get("nodeDrainTimeout")),
-        shortest_grace=read_shortest_grace(status.raw),
+        shortest_grace=status.shortest_grace,
     )
     own = read_own_controls(Switches(**read_switches(spec)), annotations)
     own = _relevant_controls(with_host(own, status.host, now), now)

@@ -206,6 +206,11 @@ class NodeProblem(msgspec.Struct, frozen=True):
         lag = _SILENCE_LAG.get(self.reason)
         return None if lag is None or self.since is None else self.since - lag
 
+    @property
+    def cluster_lost_since(self) -> datetime | None:
+        """Since when Cluster API cannot reach the workload cluster, if that is why nothing is heard of the Node."""
+        return self.silent_since if self.reason == "ConnectionDown" else None
+
 
 class MachineView(msgspec.Struct, frozen=True):
     """The fields of a Machine that ``decide`` uses.

@@ -61,6 +61,7 @@ class Code(StrEnum):
     WORKLOAD_ACCESS = "WorkloadAccessFailed"
     HOSTS_IN_TROUBLE = "HostsInTrouble"
     NOT_CONFIRMED = "NotConfirmed"
+    BLOCKED = "Blocked"
     AT_RISK = "HandbackAtRisk"
     START_MISSED = "StartMissed"
     UNKNOWN_FIELDS = "UnknownFields"
@@ -71,6 +72,7 @@ class Code(StrEnum):
 
 _SEVERITY: Final = {
     Code.NOT_CONFIRMED: Severity.WARNING,
+    Code.BLOCKED: Severity.WARNING,
     Code.AT_RISK: Severity.WARNING,
     Code.START_MISSED: Severity.WARNING,
     Code.UNKNOWN_FIELDS: Severity.WARNING,

@@ -20,7 +20,7 @@ _WORDS: Final = {
     "missed": "missed the last start",
     "idle": "idle until a booking ends",
 }
-_PROGRESS_FIELDS: Final = ("hosts", "wanted", "ready", "waiting", "blocked", "outdated", "removing")
+_CHANGES: Final = ("waiting", "blocked", "outdated", "removing")
 
 
 def describe_counts(counts: Mapping[str, int]) -> str:
@@ -32,13 +32,15 @@ def describe_counts(counts: Mapping[str, int]) -> str:
     parts = [f"{counts['ready']} of {wanted} ready" if wanted else f"0 of {counts['hosts']} wanted"]
     if wanted and counts["unwanted"]:
         parts.append(f"{counts['unwanted']} not wanted")
-    parts += [f"{counts[field]} {words}" for field, words in _WORDS.items() if counts.get(field)]
-    return ", ".join(parts)
+    return ", ".join([*parts, *_in_words(counts)])
 
 
-def describe_progress(status: Status) -> str:
-    """Describe a set without counting its members' problems, for a view that names those members."""
-    counts = {field: status.number(field) or 0 for field in _PROGRESS_FIELDS}
-    counts["unwanted"] = max(counts["hosts"] - counts["wanted"] - counts["blocked"], 0)
+def describe_changes(status: Status) -> str:
+    """Count the hosts that wait for their set, for a view that counts by itself where the servers are."""
+    counts = {field: status.number(field) or 0 for field in _CHANGES}
     counts["idle"] = sum(note.reason == Reason.WAITING_FOR_BOOKING for note in status.host_notes)
-    return describe_counts(counts)
+    return ", ".join(_in_words(counts))
+
+
+def _in_words(counts: Mapping[str, int]) -> list[str]:
+    return [f"{counts[field]} {words}" for field, words in _WORDS.items() if counts.get(field)]

@@ -7,7 +7,7 @@ counts as absent, and every text is shortened and freed of control characters. A
 from __future__ import annotations
 
 from collections.abc import Mapping
-from datetime import MAXYEAR, MINYEAR, datetime
+from datetime import MAXYEAR, MINYEAR, datetime, timedelta
 from typing import Any, Final, NamedTuple
 
 from fivespot.api import ConditionType
@@ -149,6 +149,12 @@ def read_refusal(status: Mapping[str, Any]) -> RefusedRequest | None:
     return RefusedRequest(*(text_at(found, field) for field in RefusedRequest._fields)) if found else None
 
 
+def read_shortest_grace(status: Mapping[str, Any]) -> timedelta:
+    """Return the shortest grace that the manager reported, for previews of what it will do."""
+    seconds = status.get("shortestGraceSeconds")
+    return timedelta(seconds=seconds if type(seconds) is int and 0 < seconds < 2**31 else 0)
+
+
 class Status:
     """The status of a ScheduledMachine, a set or a capacity. What a kind does not report is absent.
 
@@ -246,6 +252,11 @@ class Status:
     def next_cleanup(self) -> datetime | None:
         """The end of the grace period that is under way."""
         return read_instant(self.raw.get("nextCleanup"))
+
+    @property
+    def shortest_grace(self) -> timedelta:
+        """The manager's ``--shortest-grace``."""
+        return read_shortest_grace(self.raw)
 
     @property
     def handback_close(self) -> datetime | None:

@@ -19,24 +19,6 @@ _ONLY_OUR_HOOK: Final = re.compile(
     rf"{re.escape(names.ANNOTATION_RECEIPT_HOOK)}(?![\w,-])\)?"
 )
 _DRAIN_SECONDS: Final = re.compile(r"(?<=draining may take )(\d{1,9}) s\b")
-_NOT_READY: Final = re.compile(r"(?P<schedule>\w+/\S+ is not Ready)(?: \(\w+\))?(?:: (?:[A-Z][a-z]+){2,}(?=: ))*")
-_MISSING: Final = re.compile(r"\w+/\S+ (?:is not Ready|does not exist|has no )")
-
-
-def root_cause(message: str) -> str:
-    """Of schedules that fail because another one does, keep only the last, and leave the reasons' codes out."""
-    while (found := _NOT_READY.match(message)) is not None:
-        rest = message[found.end() :]
-        if not _MISSING.match(rest, 2):
-            return found["schedule"] + rest
-        message = rest.removeprefix(": ")
-    return message
-
-
-def shortened(message: str) -> str:
-    """Make the cause in ``why`` fit on one line: drop words, or move a clause to a second line."""
-    message = message.replace("; its controller has not written", ".\nIts controller has not written")
-    return message.replace(". The cause: ", ": ").replace(" at the hand-back of ", " at ")
 
 
 def plain(message: str) -> str:

@@ -13,6 +13,7 @@ from fivespot.runtime import ApiError, Discovery, ForbiddenError, GroupKind, Key
 from fivespot.runtime.client.discovery import GroupServed
 from fivespot.runtime.errors import KindNotServedError
 from fivespot.views.concurrency import map_concurrently
+from fivespot.views.leaders import Leaders
 from fivespot.views.summaries import ScheduleSummary, summarize_schedule
 
 
@@ -25,6 +26,8 @@ class ClusterReader(Protocol):
     """Reads with the user's rights. A namespace of None means all, and lists are sorted as they are shown."""
 
     async def now(self) -> datetime: ...
+
+    async def leaders(self, now: datetime) -> Leaders: ...
 
     async def schedule_kinds(self) -> Sequence[ServedKind]: ...
 

@@ -12,6 +12,7 @@ from fivespot.lending.host_status import UnconfirmedHandback
 from fivespot.lending.problems import Code, Problem
 from fivespot.lending.servers import Server, read_server
 from fivespot.lending.status import Status
+from fivespot.views.blockers import Blocker
 from fivespot.views.plain_words import plain
 from fivespot.views.urgency import Urgency, urgency_of
 
@@ -34,6 +35,10 @@ _WORDS_BY_REASON: Final[dict[str, str]] = {
     Reason.PROVISIONING_STALLED: "not ready",
     TEARDOWN_OVERDUE: "not cleaned up",
     Reason.HOST_SILENT: "unreachable",
+    Blocker.MANAGER: "without a manager",
+    Blocker.CLUSTER_API: "without Cluster API",
+    Blocker.SERVER: "cut off",
+    Blocker.DUPLICATE: "listed twice",
 }
 """To people, "late" means that an owner lacks a server, and "not confirmed" that somebody has to check one."""
 

@@ -12,21 +12,25 @@ from datetime import datetime
 from itertools import islice
 from typing import Any, Final
 
-from fivespot.api import ConditionType, Reason, names
+from fivespot.api import ConditionType, Phase, Reason, names
 from fivespot.contract import Resolved, read_provider
 from fivespot.contract.reclaim import Reclaim, deciding, with_emergency
 from fivespot.lending.causes import grouped
 from fivespot.lending.controls import Want
-from fivespot.lending.health import REPORT_TIMEOUT, Announced, Health, health_of, with_missed_booking
+from fivespot.lending.former_names import is_leaving
+from fivespot.lending.health import REPORT_TIMEOUT, Announced, Health, health_of
 from fivespot.lending.kinds import MACHINES, Children, LendableKind, ScheduleId
 from fivespot.lending.owners import Owners, owners_of
 from fivespot.lending.pause import Pause, read_pause
 from fivespot.lending.problems import Code, Problem
 from fivespot.lending.servers import server_of
-from fivespot.lending.set_counts import describe_progress
+from fivespot.lending.set_counts import describe_changes
 from fivespot.lending.status import Status, mapping_at, read_instant, text_at, value_at
 from fivespot.runtime import Key, Object
 from fivespot.runtime.objects import group_of, rfc3339
+from fivespot.views.blockers import Surroundings, health_at, stale_schedule
+from fivespot.views.leaders import NO_LAPSE, Leaders
+from fivespot.views.orders import Orders, last_edit, read_orders
 from fivespot.views.plain_words import plain
 from fivespot.views.schedule_warnings import schedule_warnings, warnings_for_machines
 from fivespot.views.shown_problems import (
@@ -36,9 +40,10 @@ from fivespot.views.shown_problems import (
     shown_problems,
     with_changed_host_id,
 )
+from fivespot.views.state_words import counted, state_word
 from fivespot.views.urgency import Urgency, worst_urgency
 from fivespot.views.whereabouts import Whereabouts, whereabouts
-from fivespot.views.wording import address_of, count, listed, natural, receipt_line, verdict_word, whose
+from fivespot.views.wording import address_of, listed, natural, receipt_line, verdict_word, whose
 
 _MAX_REFERENCES: Final = 256
 _DEEPEST_REFERENCE: Final = 8
@@ -54,6 +59,7 @@ class ScheduleSummary:
     :param warnings: the messages of its conditions that ask for attention.
     :param warning_for_machines: the same, without what the status of its machines repeats.
     :param sources: the schedules that its spec refers to.
+    :param edited: when it was last written, apart from its status, if that is known.
     """
 
     id: ScheduleId
@@ -67,6 +73,7 @@ class ScheduleSummary:
     warnings: str
     warning_for_machines: str
     sources: tuple[ScheduleId, ...]
+    edited: datetime | None = None
 
     @property
     def state(self) -> str:
@@ -75,6 +82,10 @@ class ScheduleSummary:
     @property
     def announced(self) -> Announced | None:
         return None if self.active is None else Announced(self.id.name, self.active, self.since, self.next)
+
+    def staleness(self, now: datetime) -> Problem | None:
+        """Return the problem of its machines if its controller is overdue with a report."""
+        return stale_schedule(self.id.name, self.next, self.edited if self.outdated else None, now)
 
     def detail(self, now: datetime) -> str:
         """What a list says of it: its problem, else its warning, and its message."""
@@ -99,11 +110,12 @@ def summarize_schedule(kind: str, obj: Object) -> ScheduleSummary:
     resolution = read_provider(obj.raw, name=head.name, generation=head.generation)
     display, ready = resolution.display, status.condition(ConditionType.READY)
     sources = islice(_references(body.get("spec"), head.namespace, _DEEPEST_REFERENCE), _MAX_REFERENCES)
+    outdated = display.observed_generation is not None and display.observed_generation < head.generation
     return ScheduleSummary(
         id=ScheduleId(head.namespace, kind, head.name),
         active=resolution.active if isinstance(resolution, Resolved) else None,
         reported=isinstance(status.raw.get("active"), bool) or bool(ready),
-        outdated=display.observed_generation is not None and display.observed_generation < head.generation,
+        outdated=outdated,
         reason=display.reason,
         message=ready.message,
         since=read_instant(display.last_transition_time),
@@ -111,6 +123,7 @@ def summarize_schedule(kind: str, obj: Object) -> ScheduleSummary:
         warnings="; ".join(each.message for each in schedule_warnings(status)),
         warning_for_machines="; ".join(each.message for each in warnings_for_machines(status)),
         sources=tuple(dict.fromkeys(sources)),
+        edited=last_edit(head, body) if outdated else None,
     )
 
 
@@ -132,7 +145,10 @@ class LendingSummary:
     :param pause: its own paused annotation, which may have expired.
     :param reclaims: of every kind, also those that have expired or are still to come.
     :param set_name: of the set that a machine belongs to.
+    :param left_set: its set no longer lists it.
     :param unhealthy_members: the members of a set that have a problem, the worst first.
+    :param member_words: the state word of each member of a set, the worst first.
+    :param now: the instant that :meth:`at` was given.
     """
 
     kind: LendableKind
@@ -147,7 +163,11 @@ class LendingSummary:
     set_name: str
     owners: Owners
     address: str
+    orders: Orders
+    left_set: bool = False
     unhealthy_members: tuple[LendingSummary, ...] = ()
+    member_words: tuple[str, ...] = ()
+    now: datetime | None = None
 
     @property
     def urgency(self) -> Urgency:
@@ -195,10 +215,7 @@ class LendingSummary:
 
     @property
     def state_word(self) -> str:
-        """Where its server is, or that it is late, without a manager or not ready."""
-        if (late := self.health.problem(Code.LATE)) is not None and self.health.late_back:
-            return problem_word(late)
-        return "not ready" if self.place is Whereabouts.JOINING and self.health.late else self.place
+        return state_word(self.status, self.health, self.orders, self.now)
 
     @property
     def headline(self) -> str:
@@ -207,9 +224,11 @@ class LendingSummary:
 
     def _report(self) -> str:
         """The problems and any reclaim, else a hold, pause or administrator's stop, else the controller's message."""
-        if self.unhealthy_members:
+        if self.member_words:
             return "; ".join((*map(problem_line, self.own_problems()), *self._hosts_in_short()))
         message = plain(self.status.message)
+        if self.left_set and self.health.settled and self.status.phase == Phase.DISABLED:
+            message = f"it has left the set {self.set_name}"
         if self.health.server_in_use and self.health.settled:
             message = f"its server is not back: {text_at(self.status.raw, 'serverInUseBy')} has it"
         if problems := shown_problems(self.health):
@@ -232,34 +251,42 @@ class LendingSummary:
         return [each for each in problems if each.reason not in of_members or each.code is Code.OUT_OF_DATE]
 
     def _hosts_in_short(self) -> Iterator[str]:
-        """Name the hosts with the worst problem, and count the others."""
+        """Count the hosts by their state, and name those with the worst problem."""
 
         def word(member: LendingSummary) -> str:
             return problem_word(shown_problems(member.health)[0]) or "failed"
 
-        worst, *others = grouped(self.unhealthy_members, word)
-        yield f"{word(worst[0])}: {listed([member.name for member in worst])}"
-        yield from (f"{word(group[0])}: {count(len(group), 'host')}" for group in others)
-        if self.status.counts is not None:
-            yield describe_progress(self.status)
+        yield ", ".join(filter(None, (counted(self.member_words), describe_changes(self.status))))
+        for worst in grouped(self.unhealthy_members, word)[:1]:
+            yield f"{word(worst[0])}: {listed([member.name for member in worst])}"
 
-    def at(self, now: datetime, schedule: ScheduleSummary | None) -> LendingSummary:
-        """Return the summary with the health that it has at an instant, beside its schedule."""
-        health = self.health.at(now, schedule.announced if schedule is not None else None)
-        health = with_missed_booking(health, self.status, self.reclaims, now)
-        return self if health is self.health else replace(self, health=health)
+    def at(
+        self, now: datetime, schedule: ScheduleSummary | None, leaders: Leaders = NO_LAPSE, duplicate: str = ""
+    ) -> LendingSummary:
+        """Return the summary with the health that it has at an instant, beside its schedule and whatever blocks it."""
+        announced = schedule.announced if schedule is not None else None
+        if self.kind is not MACHINES:
+            return replace(self, health=self.health.at(now, announced), now=now)
+        around = Surroundings(leaders, schedule.staleness(now) if schedule is not None else None, duplicate)
+        health = health_at(self.health, self.status, self.orders, announced, around, now)
+        return replace(self, health=health, now=now)
 
     def with_members(self, members: Iterable[LendingSummary]) -> LendingSummary:
-        """Return a set with its unhealthy members. It is late if one of them is, even before its status says so.
+        """Return a set with its members. It is late or blocked if one of them is, even before its status says so.
 
         :param members: as :meth:`at` returns them.
         """
-        health = self.health
-        unhealthy_members = worst_first(each for each in members if each.health.first_problem is not None)
+        health, members = self.health, worst_first(members)
+        unhealthy_members = [each for each in members if each.health.first_problem is not None]
         for member in unhealthy_members:
             if not health.late and (late := member.health.problem(Code.LATE)) is not None:
                 health = health.with_problem(late._replace(message=f"{member.name}: {late.message}"))
-        return replace(self, health=health, unhealthy_members=tuple(unhealthy_members))
+            idle = member.health.problem(Code.OUT_OF_DATE)
+            if idle is not None and not any(map(health.problem, (Code.OUT_OF_DATE, Code.HOSTS_IN_TROUBLE))):
+                trouble = Problem(Code.HOSTS_IN_TROUBLE, Reason.HOSTS_IN_TROUBLE, f"{member.name}: {idle.message}")
+                health = health.with_problem(trouble)
+        words = tuple(member.state_word for member in members)
+        return replace(self, health=health, unhealthy_members=tuple(unhealthy_members), member_words=words)
 
     def reclaimed(self, now: datetime) -> Reclaim | None:
         """Return the reclaim that is in force."""
@@ -284,6 +311,8 @@ def summarize(kind: LendableKind, obj: Object) -> LendingSummary:
         set_name=head.labels.get(names.LABEL_SET, "") if kind is MACHINES else "",
         owners=owners_of(mapping_at(body, "spec")),
         address=address_of(server_to_check(status, health, server)),
+        orders=read_orders(head, body),
+        left_set=names.LABEL_SET in head.labels and not head.deleting and is_leaving(head),
     )
 
 

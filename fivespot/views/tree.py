@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from dataclasses import asdict, dataclass, field, replace
+from dataclasses import asdict, dataclass, field
 from datetime import datetime
 from typing import Any
 
@@ -17,7 +17,7 @@ from fivespot.runtime import ApiError, ForbiddenError, GroupKind, Key, Object, R
 from fivespot.runtime.objects import group_of
 from fivespot.views.plain_words import plain_but_for_errors
 from fivespot.views.reader import ClusterReader, find_schedule, list_schedules, optional_lendings, set_of
-from fivespot.views.sibling_handbacks import SiblingHandbacks
+from fivespot.views.siblings import Siblings
 from fivespot.views.summaries import (
     LendingSummary,
     ScheduleSummary,
@@ -63,7 +63,7 @@ async def whole_tree(reader: ClusterReader, namespace: str | None) -> list[Branc
     unlisted = [_unreadable(kind, Key(namespace or "", "*"), error) for kind, error in listed.errors.items()]
     machines = await reader.machines(namespace)
     lendings = await _lendings(reader, namespace, machines)
-    return await _roots(reader, list(listed.objects), lendings, SiblingHandbacks(reader, machines)) + unlisted
+    return await _roots(reader, list(listed.objects), lendings, Siblings(reader, machines)) + unlisted
 
 
 async def tree_of(reader: ClusterReader, resource: Resource, obj: Object) -> list[Branch]:
@@ -71,13 +71,13 @@ async def tree_of(reader: ClusterReader, resource: Resource, obj: Object) -> lis
     namespace, name = obj.key
     kind = LENDABLE.get(resource)
     machines = await reader.machines(namespace) if kind is None or kind.children is Children.MEMBERS else []
-    sibling_handbacks = SiblingHandbacks(reader, machines)
+    siblings = Siblings(reader, machines)
     if kind is None:
         schedule = ScheduleId(namespace, resource.kind, name)
         followers = [each for each in await _lendings(reader, namespace, machines) if each[0].schedule == schedule]
-        return await _roots(reader, [schedule], followers, sibling_handbacks)
+        return await _roots(reader, [schedule], followers, siblings)
     members = [(summarize(MACHINES, each), each) for each in machines if set_of(each) == obj.key]
-    return await _roots(reader, [], [(summarize(kind, obj), obj), *members], sibling_handbacks)
+    return await _roots(reader, [], [(summarize(kind, obj), obj), *members], siblings)
 
 
 async def _lendings(reader: ClusterReader, namespace: str | None, machines: list[Object]) -> _Lendings:
@@ -87,7 +87,7 @@ async def _lendings(reader: ClusterReader, namespace: str | None, machines: list
 
 
 async def _roots(
-    reader: ClusterReader, schedules: list[ScheduleId], lendings: _Lendings, sibling_handbacks: SiblingHandbacks
+    reader: ClusterReader, schedules: list[ScheduleId], lendings: _Lendings, siblings: Siblings
 ) -> list[Branch]:
     """Hang lendings below their schedules. Sets have to come before their members."""
     now, named = await reader.now(), {*schedules, *(summary.schedule for summary, _ in lendings)}
@@ -95,9 +95,10 @@ async def _roots(
     for schedule in sorted(named, key=natural):
         roots[schedule], found[schedule] = await _schedule(reader, schedule, now)
     sets: dict[tuple[ScheduleId, Key], Branch] = {}
-    timed = sets_with_members([summary.at(now, found[summary.schedule]) for summary, _ in lendings])
-    for summary, (_, obj) in zip(timed, lendings, strict=True):
-        branch = await _lending(reader, summary, obj, sibling_handbacks)
+    leaders = await reader.leaders(now)
+    timed = [await siblings.complete(each, obj, now, found[each.schedule], leaders) for each, obj in lendings]
+    for summary, (_, obj) in zip(sets_with_members(timed), lendings, strict=True):
+        branch = await _lending(reader, summary, obj)
         parent = roots[summary.schedule]
         if summary.kind is MACHINES:
             parent = sets.get((summary.schedule, set_of(obj)), parent)
@@ -125,11 +126,7 @@ async def _schedule(
     return Branch(schedule.kind, *schedule.key, summary.state, not summary.problem(now), summary.detail(now)), summary
 
 
-async def _lending(
-    reader: ClusterReader, summary: LendingSummary, obj: Object, sibling_handbacks: SiblingHandbacks
-) -> Branch:
-    if summary.kind is MACHINES and (unconfirmed := await sibling_handbacks.of(obj, summary.health)):
-        summary = replace(summary, health=summary.health.with_problem(unconfirmed.problem))
+async def _lending(reader: ClusterReader, summary: LendingSummary, obj: Object) -> Branch:
     status, health, namespace = summary.status, summary.health, summary.key.namespace
     children = await _machine(reader, obj) if summary.kind.children is Children.MACHINE else []
     children += [

@@ -12,6 +12,7 @@ from fivespot.api import Reason
 from fivespot.contract.late import TEARDOWN_OVERDUE
 from fivespot.lending.health import NOT_UP, Health
 from fivespot.lending.problems import Code, Problem, Severity
+from fivespot.views.blockers import Blocker
 
 
 class Urgency(IntEnum):
@@ -43,7 +44,7 @@ def urgency_of(problem: Problem) -> Urgency:
         return Urgency.WARNING if problem.lasting else Urgency.SILENT
     if problem.code is Code.NOT_CONFIRMED:
         return Urgency.JOBS_MAY_RUN
-    if problem.code is Code.AT_RISK:
+    if problem.code is Code.AT_RISK or problem.reason == Blocker.SERVER:
         return Urgency.WILL_BE_LATE
     if problem.reason in (*NOT_UP, Reason.PROVISIONING_STALLED):
         return Urgency.NOT_READY

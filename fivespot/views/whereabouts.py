@@ -36,14 +36,15 @@ def whereabouts(status: Status, health: Health) -> Whereabouts:
     if health.back:
         return Whereabouts.BACK
     if health.lent:
-        return Whereabouts.LENT
+        # A Machine gets its grace period even if it has no Node yet.
+        return Whereabouts.JOINING if status.has_machine and not status.node and not status.ready else Whereabouts.LENT
     by_state = {State.STARTING: Whereabouts.JOINING, State.DRAINING: Whereabouts.RETURNING}
     return by_state.get(health.state, Whereabouts.NOT_CONFIRMED)
 
 
 def unreachable_since(status: Status, health: Health) -> datetime | None:
-    """Return since when a server has been off or cut off, if its guard is relied on to end the lending."""
-    if health.guard is not None and health.guard.silent:
+    """Return since when a server has been off or cut off, which is known only of one with a guard."""
+    if health.guard is not None and health.guard.silent_since is not None:
         return health.guard.silent_since
     unconfirmed = health.problem(Code.NOT_CONFIRMED)
     if unconfirmed is None or unconfirmed.reason != Reason.HOST_SILENT or health.vacated or status.node:

@@ -13,7 +13,7 @@ from fivespot.lending.server_view import Servers, binding_of
 from fivespot.runtime import Change, ChangeType, Key, Resource
 from fivespot.views.plain_words import plain
 from fivespot.views.shown_problems import problem_word
-from fivespot.views.sibling_handbacks import sibling_handback
+from fivespot.views.siblings import sibling_handback
 from fivespot.views.summaries import (
     ClusterMachineSummary,
     LendingSummary,

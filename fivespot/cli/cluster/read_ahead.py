@@ -13,6 +13,7 @@ import msgspec
 
 from fivespot.api import names
 from fivespot.lending.status import items_at, text_at
+from fivespot.views.leaders import read_leases
 
 from .session import Session
 
@@ -36,6 +37,11 @@ async def discover(session: Session, *groups: str) -> None:
 async def discover_schedules(session: Session) -> None:
     """Discover the kinds of schedules, against which every name is parsed."""
     await discover(session, names.PROVIDER_GROUP)
+
+
+async def leases(session: Session) -> None:
+    """Read the Leases of the manager and of Cluster API."""
+    await read_leases(session.snapshot)
 
 
 async def discover_machines(session: Session) -> None:

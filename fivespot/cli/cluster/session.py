@@ -20,6 +20,7 @@ from fivespot.runtime import (
 from fivespot.runtime.errors import KindNotServedError, NotServedError
 from fivespot.schedule import Zone
 from fivespot.views.concurrency import map_concurrently
+from fivespot.views.leaders import Leaders, lapsed, read_leases
 from fivespot.views.wording import natural
 
 from .kinds import INSTALL, SCHEDULED_MACHINE, DiscoveredKind, schedule_kinds
@@ -56,6 +57,10 @@ class Session:
     async def now(self) -> datetime:
         """Read the API server's clock, to the second."""
         return await server_now(self.connection)
+
+    async def leaders(self, now: datetime) -> Leaders:
+        """Find out whether the manager or Cluster API has stopped, as far as the user may read their Leases."""
+        return lapsed(await read_leases(self.snapshot), now)
 
     async def schedule_kinds(self) -> list[DiscoveredKind]:
         return await schedule_kinds(self.snapshot)

@@ -24,6 +24,7 @@ from fivespot.runtime.errors import ProtocolError
 from fivespot.runtime.objects import rfc3339
 from fivespot.schedule import Zone
 from fivespot.views.concurrency import map_concurrently
+from fivespot.views.facts import Fact, joined
 from fivespot.views.summaries import summarize_machine
 
 _ATTEMPTS: Final = 5
@@ -101,7 +102,8 @@ class Outcome:
     """The outcome for one machine.
 
     :param claim: the hold or reclaim that was set, or the existing one that prevented the change.
-    :param next: what will happen, and when if that is known.
+    :param place: where the server is once the change is made.
+    :param next: what will happen.
     :param warning: why the change may not have the effect that was asked for.
     """
 
@@ -109,8 +111,15 @@ class Outcome:
     message: str
     claim: HoldOrReclaim | None = None
     failed: bool = False
-    next: Sequence[tuple[datetime | None, str]] = ()
+    place: tuple[Fact, ...] = ()
+    next: tuple[Fact, ...] = ()
     warning: str = ""
+
+    @property
+    def events(self) -> list[tuple[datetime | None, str]]:
+        """The present state and what follows in words, each with its time if that is known."""
+        now = [(None, f"now: it {joined(self.place)}")] if self.place else []
+        return [*now, *((fact.at, fact.what) for fact in self.next)]
 
     def to_json(self, noun: str) -> dict[str, Any]:
         """Return the outcome as JSON, with the hold or reclaim under the key ``noun``."""
@@ -123,7 +132,7 @@ class Outcome:
             "ok": not self.failed,
             "message": self.message,
             noun: fields,
-            "next": [{"at": at and rfc3339(at), "what": what} for at, what in self.next],
+            "next": [{"at": at and rfc3339(at), "what": what} for at, what in self.events],
             **({"warning": self.warning} if self.warning else {}),
         }
 

@@ -9,11 +9,10 @@ from fivespot.contract.reclaim import Reclaim
 from fivespot.forecast.forecast import Period
 from fivespot.forecast.lending import FOREVER, Window, forecast_machine
 from fivespot.forecast.situation import Situation
+from fivespot.views.facts import Claim, Fact
 
 
-def booking_events(
-    booking: Reclaim, situation: Situation, windows: list[Window], now: datetime
-) -> Iterator[tuple[datetime | None, str]]:
+def booking_events(booking: Reclaim, situation: Situation, windows: list[Window], now: datetime) -> Iterator[Fact]:
     """Yield the drain that a booking causes, its start and its end.
 
     :param windows: the active periods that the schedule has announced. After them it may be active at any time.
@@ -24,11 +23,11 @@ def booking_events(
         if lending.close == booking.start and lending.shutdown is not None and not lending.too_short:
             drain = lending.shutdown.drain
             certain = situation.running and lending.start is None and (close is None or drain < close)
-            yield (
-                drain,
-                f"the drain begins{': the node takes no new Pods' if certain else ', if the server is lent then'}",
-            )
-    yield booking.start, "the server must be back"
+            if certain:
+                yield Fact(Claim.DRAIN_BEGINS, drain)
+            else:
+                yield Fact(Claim.DRAIN_MAY_BEGIN, drain, "if the server is lent then")
+    yield Fact(Claim.MUST_BE_BACK, booking.start)
     if booking.until is not None:
-        stays = ", but the server stays with its owner" if forecast.kept_by_owner(booking.until) else ""
-        yield booking.until, f"the booking ends{stays}"
+        stays = forecast.kept_by_owner(booking.until)
+        yield Fact(Claim.BOOKING_ENDS_IDLY if stays else Claim.BOOKING_ENDS, booking.until)

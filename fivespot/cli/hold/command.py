@@ -70,7 +70,7 @@ def _print(results: list[Outcome], zones: Mapping[Key, Zone], *, dry_run: bool) 
     results = sorted(results, key=lambda result: (not result.failed, not result.warning))
     for same_zone in grouped(results, lambda result: zones[result.machine]):
         zone, shown = zones[same_zone[0].machine], ""
-        for first, *others in grouped(same_zone, lambda each: (each.message, each.warning, tuple(each.next))):
+        for first, *others in grouped(same_zone, lambda each: (each.message, each.warning, tuple(each.events))):
             text = "\n".join(_lines(first, others, zone, dry_run=dry_run))
             click.echo(text, err=first.failed, color=colours())
             shown += text
@@ -84,7 +84,7 @@ def _lines(result: Outcome, others: list[Outcome], zone: Zone, *, dry_run: bool)
     yield from wrapped(f"{result.machine} {result.message}{' (dry run)' if dry_run else ''}", first="")
     if result.warning:
         yield from (click.style(line, fg="yellow") for line in wrapped(f"warning: {result.warning}"))
-    for at, what in result.next:
+    for at, what in result.events:
         yield from wrapped(f"{rfc3339(at)}: {what}" if at else what)
     if others:
         yield from wrapped(f"Likewise: {', '.join(other.machine.name for other in others)}")

@@ -10,25 +10,26 @@ from typing import Final, NamedTuple
 
 from msgspec import structs
 
-from fivespot.api import Phase, Reason, names
+from fivespot.api import Reason, names
 from fivespot.cli.cluster.kinds import SCHEDULED_MACHINE
 from fivespot.cli.cluster.server_time import server_clock
 from fivespot.cli.cluster.siblings import lent_servers
 from fivespot.contract.reclaim import Reclaim
 from fivespot.controllers.scheduledmachine import Answers, read_stored_status
 from fivespot.forecast.lending import Window, announced_windows
-from fivespot.forecast.situation import situation_of
 from fivespot.lending.bookings import list_reclaims
 from fivespot.lending.controls import CAUSES, Want
 from fivespot.lending.former_names import unexpired_reclaims
 from fivespot.lending.server_view import Servers, read_binding
-from fivespot.lending.status import Status
 from fivespot.runtime import Clock, FivespotError, Key, Object
-from fivespot.views.explanation.explain import explain
-from fivespot.views.explanation.judge import judge_object
+from fivespot.views.blockers import Surroundings
+from fivespot.views.explanation.explain import Explanation, explain
+from fivespot.views.explanation.for_owner import by_report, is_denied
+from fivespot.views.explanation.judge import Evaluated, judge_object
 from fivespot.views.explanation.live import LiveInputs, SharedReads
 from fivespot.views.explanation.verdict import Settled
-from fivespot.views.plain_words import plain
+from fivespot.views.facts import Claim, Fact, joined
+from fivespot.views.leaders import lapsed, read_leases
 from fivespot.views.summaries import summarize_machine
 
 from .annotation import Annotator, Outcome
@@ -38,9 +39,13 @@ from .caveats import booking_caveat, caveat
 _PREDICTION_TIMEOUT: Final = 20.0
 _STATUS_TIMEOUT: Final = 3.0
 """Seconds for the predictions of all machines, and how many of them may be spent waiting for the controller."""
-_DOWN: Final = "the machine is down"
+_TELL_OPERATORS: Final = "tell the people who run the cluster"
 
-_Events = list[tuple[datetime | None, str]]
+
+class _Consequences(NamedTuple):
+    place: tuple[Fact, ...] = ()
+    next: tuple[Fact, ...] = ()
+    warning: str = ""
 
 
 async def with_consequences(run: Annotator, outcomes: list[Outcome], changed: dict[Key, Object]) -> list[Outcome]:
@@ -48,7 +53,7 @@ async def with_consequences(run: Annotator, outcomes: list[Outcome], changed: di
 
     This is best effort: the writes are already done, so their outcomes are returned even if the prediction fails.
     """
-    consequences = {key: _Consequences([(None, f"to see what follows: fivespot why {key}")]) for key in changed}
+    consequences = {key: _Consequences(next=(_see_why(key),)) for key in changed}
     bookings = {
         each.machine: reclaim
         for each in outcomes
@@ -57,76 +62,82 @@ async def with_consequences(run: Annotator, outcomes: list[Outcome], changed: di
     with suppress(FivespotError, TimeoutError):
         async with asyncio.timeout(_PREDICTION_TIMEOUT):
             clock = await server_clock(run.session.connection)
-            preview = _Preview(
-                run, clock, clock.monotonic() + _STATUS_TIMEOUT, SharedReads(run.session.snapshot.listed)
-            )
+            leases = await read_leases(run.session.snapshot)
+            # Without its Lease, only a report shows that a manager acts.
+            wait_until = clock.monotonic() + _STATUS_TIMEOUT * (leases[0] is None and not run.dry_run)
+            shared = SharedReads(run.session.snapshot.listed)
+            preview = _Preview(run, clock, wait_until, shared, Surroundings(lapsed(leases, clock.now())))
             for number, (key, obj) in enumerate(changed.items()):
                 run.step(f"looking ahead for {number} of {len(changed)} machines")
                 booking = bookings.get(key)
-                prediction = await preview.of_server(obj, booking) or await preview.of_machine(obj, booking)
+                prediction = await preview.of_server(obj, booking) or await preview.once_reported(obj, booking)
                 consequences[key] = prediction or consequences[key]
-    found = ((each, consequences.get(each.machine, _Consequences([]))) for each in outcomes)
+    found = ((each, consequences.get(each.machine, _Consequences())) for each in outcomes)
     return [
-        replace(each, next=prediction.next, warning="; ".join(filter(None, (each.warning, prediction.warning))))
-        for each, prediction in found
+        replace(each, place=place, next=events, warning="; ".join(filter(None, (each.warning, warning))))
+        for each, (place, events, warning) in found
     ]
 
 
-class _Consequences(NamedTuple):
-    next: _Events
-    warning: str = ""
+def _see_why(machine: Key) -> Fact:
+    return Fact(Claim.REMARK, words=f"to see what follows: fivespot why {machine}")
 
 
-@dataclass(frozen=True, slots=True)
+@dataclass(slots=True)
 class _Preview:
     """Predicts the effects of a change. Waits for the controller up to ``wait_until`` on the monotonic clock.
 
     :param lent: caches, by namespace, the index of servers and the ScheduledMachines that use them.
+    :param unanswered: the manager has not reported on a change within that time.
     """
 
     run: Annotator
     clock: Clock
     wait_until: float
     shared: SharedReads
+    around: Surroundings
     lent: dict[str, tuple[Servers, dict[Key, Object]]] = field(default_factory=dict)
+    unanswered: bool = False
+
+    async def once_reported(self, obj: Object, booking: Reclaim | None) -> _Consequences | None:
+        """Wait for the manager to report on the change if that is due, and then do as :meth:`of_machine`."""
+        while _awaits_report(obj, self.clock.now()) and self.clock.monotonic() < self.wait_until:
+            await asyncio.sleep(_STATUS_TIMEOUT / 30)
+            obj = await self.run.session.client.get(SCHEDULED_MACHINE.resource, obj.key)
+            self.unanswered = _awaits_report(obj, self.clock.now())
+        if self.unanswered and _awaits_report(obj, self.clock.now()):
+            warning = (
+                f"no manager has acted on it within {_STATUS_TIMEOUT:g} s; if fivespot why says the same in a minute, "
+                f"{_TELL_OPERATORS}"
+            )
+            return _Consequences(warning=warning)
+        return await self.of_machine(obj, booking)
 
     async def of_machine(self, obj: Object, booking: Reclaim | None) -> _Consequences | None:
-        """Predict the next events of this ScheduledMachine; None if they cannot be determined.
-
-        Evaluates the controller's logic locally. If that is inconclusive, waits for the controller's status update.
+        """Predict the next events of this ScheduledMachine as ``why`` does; None if they cannot be determined.
 
         :param booking: a future reclaim that has just been made. Other bookings and the schedule are then left out.
         """
         client = self.run.session.snapshot
         inputs = LiveInputs(client, None, self.shared)
         evaluated = await judge_object(client, self.clock, obj, inputs, capi_version=None, answers=Answers())
+        evaluated = replace(evaluated, around=self.around)
         explanation = explain(evaluated)
-        now = evaluated.snapshot.now
-        if explanation.settled is not Settled.CANNOT_TELL:
-            status = evaluated.status
-            situation = evaluated.situation
-            windows = announced_windows(now, evaluated.announced, active=evaluated.plan.verdict.active)
-            events: _Events = [(each.at, each.what) for each in explanation.next]
-            # The end of a grace period is among those events already.
-            if explanation.reason != Reason.GRACE_PERIOD_ACTIVE:
-                events.insert(0, _present_state(status))
-            if (successor := evaluated.snapshot.stored.kept_for) and not unexpired_reclaims(obj.head.annotations, now):
-                events.append((None, f"its deletion no longer waits, and {successor} may lend the server"))
-        elif not self.run.dry_run and (updated := await _wait_for_status(self.run, obj, self.clock, self.wait_until)):
-            status = summarize_machine(updated).status
-            situation = situation_of(updated.decode(truncate=True), now)
-            # This user may not read the schedule, which is thus known for this instant only.
-            windows = [Window(now, now)]
-            events = [_present_state(status)]
-        else:
+        if is_denied(explanation):
+            explanation = by_report(explanation, summarize_machine(obj), None)
+        if explanation.settled is Settled.CANNOT_TELL:
             return None
+        place, events = explanation.opening.place, explanation.next
+        if booking is None and explanation.reason == Reason.GRACE_PERIOD_ACTIVE and not explanation.circumstances.stuck:
+            # The end of the grace period is among the events.
+            place = ()
         if booking is not None:
-            events = [_present_state(status), *booking_events(booking, situation, windows, now)]
-            # The status is about the first booking only.
-            return _Consequences(events, booking_caveat(status) if evaluated.snapshot.booked == booking.start else "")
-        reclaim = evaluated.snapshot.reclaim
-        warning = booking_caveat(status) if reclaim is None else caveat(reclaim, situation, status, now)
-        return _Consequences(events, warning)
+            events = _of_booking(evaluated, booking, stuck=explanation.circumstances.stuck)
+        elif (successor := evaluated.snapshot.stored.kept_for) and not unexpired_reclaims(
+            obj.head.annotations, explanation.at
+        ):
+            events += (Fact(Claim.REMARK, words=f"its deletion no longer waits, and {successor} may lend the server"),)
+        return _Consequences(place, events, _blocked(explanation) or _caveat(evaluated, booking))
 
     async def of_server(self, obj: Object, booking: Reclaim | None) -> _Consequences | None:
         """Predict the effect on a sibling: another ScheduledMachine of the same server, which is using it now.
@@ -144,36 +155,52 @@ class _Preview:
         if (occupant := servers.of(binding).occupant) is None:
             return None
         name = f"{names.KIND} {occupant.key.name}"
-        in_use: _Events = [(None, f"now: server {binding.server} is in use by {name}")]
+        in_use = (Fact(Claim.SHARED, words=f"{occupant.key.name}, which has it"),)
         if (sibling := owners.get(occupant.key)) is None:
-            return _Consequences(in_use, f"{name} is deleted, so its Machine stays until you delete it")
+            return _Consequences(in_use, (), f"{name} is deleted, so its Machine stays until you delete it")
         if not stored.blocks_server(CAUSES[Want.RECLAIMED]):
-            return _Consequences(
-                in_use, "a reclaim from an earlier release blocks no other ScheduledMachine; end it and set it again"
-            )
+            warning = "a reclaim from an earlier release blocks no other ScheduledMachine; end it and set it again"
+            return _Consequences(in_use, (), warning)
         # B15.3: the sibling's Machine is removed as if the sibling had the reclaim itself.
         annotations = {**sibling.head.annotations, **{each.key: each.encode() for each in reclaims}}
         reclaimed_sibling = Object(sibling.raw, structs.replace(sibling.head, annotations=annotations))
         prediction = await self.of_machine(reclaimed_sibling, booking)
         if prediction is None:
-            return _Consequences([*in_use, (None, f"to see what follows: fivespot why {sibling.key}")])
-        events = [(at, f"{sibling.key.name}: {what.removeprefix('now: ')}") for at, what in prediction.next]
-        return _Consequences([*in_use, *events], prediction.warning and f"{name}: {prediction.warning}")
+            return _Consequences(in_use, (_see_why(sibling.key),))
+        state = [Fact(Claim.REMARK, words=f"it {joined(prediction.place)}")] if prediction.place else []
+        events = tuple(fact._replace(about=sibling.key.name) for fact in (*state, *prediction.next))
+        return _Consequences(in_use, events, prediction.warning and f"{name}: {prediction.warning}")
 
 
-def _present_state(status: Status) -> tuple[None, str]:
-    """Return the controller's message, unless that would only repeat the reclaim which the user has just made."""
-    at_rest = status.phase in (Phase.INACTIVE, Phase.DISABLED)
-    state = _DOWN if at_rest and status.decided_by in (Want.RECLAIMED, Want.BOOKED) else plain(status.message)
-    return None, f"now: {state}"
+def _awaits_report(obj: Object, now: datetime) -> bool:
+    machine = summarize_machine(obj)
+    return bool(machine.orders.ignored(machine.status, machine.health, now))
 
 
-async def _wait_for_status(run: Annotator, written: Object, clock: Clock, wait_until: float) -> Object | None:
-    """Poll until the controller updates the object, for a user who may not read Machines; None on a timeout."""
-    while True:
-        obj = await run.session.client.get(SCHEDULED_MACHINE.resource, written.key)
-        if obj.head.version != written.head.version:
-            return obj if summarize_machine(obj).status.message else None
-        if clock.monotonic() >= wait_until:
-            return None
-        await asyncio.sleep(_STATUS_TIMEOUT / 10)
+def _of_booking(evaluated: Evaluated, booking: Reclaim, *, stuck: bool) -> tuple[Fact, ...]:
+    now = evaluated.snapshot.now
+    windows = announced_windows(now, evaluated.announced, active=evaluated.plan.verdict.active)
+    if evaluated.provider is None:
+        # This user may not read the schedule, which is thus known for this instant only.
+        windows = [Window(now, now)]
+    events = booking_events(booking, evaluated.situation, windows, now)
+    return tuple(each for each in events if not stuck or each.claim not in (Claim.DRAIN_BEGINS, Claim.DRAIN_MAY_BEGIN))
+
+
+def _blocked(explanation: Explanation) -> str:
+    """Say what keeps the change from having its effect, and what to do; "" if nothing does."""
+    if not explanation.circumstances.stuck:
+        return ""
+    said = [fact.what for fact in explanation.opening.cause]
+    take_back = [f"{each.problem}: {each.command}" for each in explanation.remedies if each.code == "TakeBack"]
+    return "; ".join([*said, _TELL_OPERATORS, *take_back])
+
+
+def _caveat(evaluated: Evaluated, booking: Reclaim | None) -> str:
+    snapshot, status = evaluated.snapshot, evaluated.shown
+    if booking is not None:
+        # The status is about the first booking only.
+        return booking_caveat(status) if snapshot.booked == booking.start else ""
+    if snapshot.reclaim is None:
+        return booking_caveat(status)
+    return caveat(snapshot.reclaim, evaluated.situation, status, snapshot.now)

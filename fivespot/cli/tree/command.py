@@ -14,7 +14,7 @@ from fivespot.cli.cluster.flags import (
     ClusterFlags,
 )
 from fivespot.cli.cluster.kinds import MACHINE, OPTIONAL_KINDS, SCHEDULED_MACHINE
-from fivespot.cli.cluster.read_ahead import discover, discover_machines, together
+from fivespot.cli.cluster.read_ahead import discover, discover_machines, leases, together
 from fivespot.cli.cluster.session import Session
 from fivespot.cli.cluster.targets import read_target
 from fivespot.cli.cluster.zones import RowZones, zones_for_rows
@@ -41,7 +41,7 @@ def tree(*, name: str | None, all_namespaces: bool, output: str, cluster: Cluste
         cluster = cluster.reading_ahead(
             lambda session: _list_ahead(session, None if all_namespaces else session.namespace)
         )
-    roots, zones = cluster.reading_ahead(discover_machines).run(read, limit=FLEET_LIMIT)
+    roots, zones = cluster.reading_ahead(discover_machines, leases).run(read, limit=FLEET_LIMIT)
     if output == "json":
         echo_json([root.to_json() for root in roots])
     elif roots:

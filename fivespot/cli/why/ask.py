@@ -19,16 +19,18 @@ from fivespot.lending.kinds import MACHINES, OPTIONAL
 from fivespot.runtime import METADATA, Cache, FivespotError, Object, Selector
 from fivespot.runtime.client.identity import identity
 from fivespot.runtime.clock import system_random
+from fivespot.views.blockers import Surroundings
 from fivespot.views.explanation.explain import Explanation, explain
-from fivespot.views.explanation.for_owner import for_owner
+from fivespot.views.explanation.for_owner import by_report, is_denied
 from fivespot.views.explanation.judge import judge
 from fivespot.views.explanation.live import SharedReads
 from fivespot.views.explanation.reported import ReportedExplanation, explain_reported
 from fivespot.views.explanation.schedule import ScheduleExplanation, explain_schedule
 from fivespot.views.explanation.siblings import with_sibling_handback
-from fivespot.views.explanation.verdict import Settled
-from fivespot.views.sibling_handbacks import SiblingHandbacks
+from fivespot.views.siblings import Siblings
 from fivespot.views.summaries import summarize, summarize_machine
+
+from .nearest_schedule import with_nearest_schedule
 
 Answer = Explanation | ScheduleExplanation | ReportedExplanation
 
@@ -71,13 +73,15 @@ class WhyQuery:
                 return [await explain_schedule(session, target.resource, obj, clock.now())]
         machines = await self.selection.machines(session)
         answers: list[tuple[Object, Explanation]] = []
-        sibling_handbacks, user = SiblingHandbacks(session), None
-        shared = SharedReads(session.snapshot.listed)
+        siblings, user = Siblings(session), None
+        shared, leaders = SharedReads(session.snapshot.listed), await session.leaders(clock.now())
         for obj, _ in machines:
             evaluated = await judge(session.snapshot, clock, obj.key, capi_version=self.capi_version, shared=shared)
+            around = Surroundings(leaders, duplicate=await siblings.duplicate(obj, evaluated.reported))
             if user is None and (evaluated.snapshot.reclaim or evaluated.snapshot.own_pause):
                 user = await _user_name(session)
-            answers.append((obj, await with_sibling_handback(explain(evaluated, user or ""), obj, sibling_handbacks)))
+            answer = await with_sibling_handback(explain(replace(evaluated, around=around), user or ""), obj, siblings)
+            answers.append((obj, await with_nearest_schedule(session, answer, obj)))
             if len(answers) % 100 == 0:
                 step(f"{len(answers)} of {len(machines)} machines")
         return await _within_rights(session, answers)
@@ -144,16 +148,13 @@ async def _user_name(session: Session) -> str:
 
 
 async def _within_rights(session: Session, answers: list[tuple[Object, Explanation]]) -> list[Answer]:
-    """Complete the explanations that are inconclusive because the user has only the role of a server's owner."""
-    refused = {
-        obj.key
-        for obj, answer in answers
-        if answer.settled is Settled.CANNOT_TELL and any(unread.denied for unread in answer.unread)
-    }
-    confined = await owner_only_in(session.client, {key.namespace for key in refused})
+    """Complete the explanations that are inconclusive because the user may not read Cluster API's objects."""
+    confined = await owner_only_in(session.client, {obj.key.namespace for obj, answer in answers if is_denied(answer)})
     user = await identity(session.client) if confined else None
     return [
-        for_owner(answer, summarize_machine(obj), user) if user and obj.key.namespace in confined else answer
+        by_report(answer, summarize_machine(obj), user if obj.key.namespace in confined else None)
+        if is_denied(answer)
+        else answer
         for obj, answer in answers
     ]
 

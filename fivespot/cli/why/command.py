@@ -15,7 +15,7 @@ from fivespot.cli.cluster.flags import (
     LIMIT,
     ClusterFlags,
 )
-from fivespot.cli.cluster.read_ahead import discover_machines
+from fivespot.cli.cluster.read_ahead import discover_machines, leases
 from fivespot.cli.cluster.selection import Selection
 from fivespot.cli.cluster.session import Session
 from fivespot.cli.cluster.zones import RowZones
@@ -47,7 +47,7 @@ def why(
     names = [] if name is None else [name]
     selection = Selection.parse(names, selector, node, everything=everything, all_namespaces=all_namespaces)
     query = WhyQuery(selection, api_version(capi_machine_api_version))
-    cluster = cluster.reading_ahead(discover_machines)
+    cluster = cluster.reading_ahead(discover_machines, leases)
 
     def show_change(zones: RowZones, answer: Answer) -> None:
         if output == "json":

@@ -18,13 +18,13 @@ from fivespot.lending.kinds import ScheduleId
 from fivespot.runtime.objects import rfc3339
 from fivespot.schedule import Zone, load_zone
 from fivespot.views.explanation.brief import brief
-from fivespot.views.explanation.coming import Next
 from fivespot.views.explanation.document import to_json
 from fivespot.views.explanation.explain import Explanation, ScheduleFacts, Statement
 from fivespot.views.explanation.remedies import right_to_read
 from fivespot.views.explanation.reported import ReportedExplanation, SharedCause
 from fivespot.views.explanation.schedule import ScheduleExplanation
 from fivespot.views.explanation.verdict import Remedy, Settled
+from fivespot.views.facts import Fact
 from fivespot.views.plain_words import plain_but_for_errors
 from fivespot.views.urgency import Urgency, worst_urgency
 from fivespot.views.wording import count, listed, sentence, verdict_phrase
@@ -111,7 +111,11 @@ def _order(answer: Explanation) -> tuple[Urgency, bool]:
 def _cause(keys: CauseKeys, answer: Explanation) -> tuple[object, ...]:
     said = answer.without_owner().headline.replace(answer.machine, "", 1)
     # Machines whose faults began at different times are alike, but not those that go back at different times.
-    ends = None if answer.health.first_problem else (answer.circumstances.lent_until, answer.circumstances.back_until)
+    ends = (
+        None
+        if answer.health.first_problem
+        else tuple(fact.at for fact in answer.opening.place if fact.at and fact.at > answer.at)
+    )
     return *_order(answer), answer.settled, ends, keys.of(answer.machine.partition("/")[2], said, answer.node)
 
 
@@ -163,11 +167,12 @@ def _hosts(cause: SharedCause, page: _Page) -> str:
 
 def _in_brief(e: Explanation, page: _Page) -> Iterator[str]:
     short = brief(e.without_owner())
-    yield from _headline(short.where, e.settled, page, bold=True)
+    yield from _headline(short.opening.where, e.settled, page, bold=True)
     yield from _prose(page, short.cause)
     yield from _list(page, "To do", [short.to_do] if short.to_do else [])
-    if short.remedy is not None:
-        yield from command_lines(short.remedy.command, " " * (_LABEL + 2))
+    for remedy in short.remedies[:1]:
+        yield from command_lines(remedy.command, " " * (_LABEL + 2))
+    yield from _remedies(page, "", short.remedies[1:])
     yield from _list(page, "Contact", [e.whose] if e.whose else [])
     yield from _list(page, "Warning", [sentence(each.message) for each in e.schedule_warnings])
     yield from _list(page, "Also", short.also)
@@ -186,10 +191,12 @@ def _in_detail(e: Explanation, page: _Page) -> list[str]:
     lines += _list(page, "Due now", e.due)
     lines += _wrapped(page, "Then" if e.due else "State", _state(e))
     lines += _list(page, "Conditions", [_said(said) for said in dict.fromkeys([e.late, *e.also]) if said])
+    if e.health.back and e.health.vacated is None and e.circumstances.status.created is not None:
+        lines += _wrapped(page, "Receipt", "none, so nothing on the server confirms that it is free")
     if e.reported is not None:
         lines += _wrapped(page, "Reported", _reported(e.reported, e.at))
     lines += _list(page, "Timers", [_next(entry, e.at) for entry in e.next if entry not in short.next])
-    lines += _remedies(page, "More to do", [each for each in e.remedies if each != short.remedy])
+    lines += _remedies(page, "More to do", [each for each in e.remedies if each not in short.remedies])
     lines += _list(page, "Not read", list(_unread(e)))
     return lines
 
@@ -219,7 +226,7 @@ def _state(e: Explanation) -> str:
     return f"{e.phase}{reason}{node}" + (f": {plain_but_for_errors(e.message)}" if e.message else "")
 
 
-def _next(entry: Next, at: datetime) -> str:
+def _next(entry: Fact, at: datetime) -> str:
     what = sentence(entry.what)
     return what if entry.at is None else f"{_instant(entry.at, at)}: {what}"
 

@@ -16,7 +16,7 @@ from .observe.protocols import Inputs, NamedKind, ObjectReader
 from .observe.siblings import reported_siblings
 from .observe.snapshot import Answers, Snapshot
 from .observe.spec import SpecView, read_spec
-from .observe.stored_status import read_shortest_grace, read_stored_status
+from .observe.stored_status import read_stored_status
 from .replay import replay_decision
 from .report.steps import describe_step
 from .settings import ActivationLimits, MachineSettings
@@ -50,7 +50,6 @@ __all__ = [
     "kinds_of",
     "read_duration",
     "read_handback",
-    "read_shortest_grace",
     "read_spec",
     "read_stored_status",
     "replay_decision",

@@ -12,7 +12,7 @@ from typing import Any, Final, NamedTuple
 from fivespot.api import ConditionType, Phase, Reason, names
 from fivespot.contract import due_wait
 from fivespot.controllers.large_objects import abridged
-from fivespot.lending.status import StatedCondition, Status
+from fivespot.lending.status import StatedCondition, Status, read_shortest_grace
 from fivespot.runtime import Client, Clock, ForbiddenError, Head, Object
 from fivespot.runtime.objects import replace
 
@@ -27,7 +27,7 @@ from .observe.protocols import Inputs
 from .observe.siblings import reported_siblings
 from .observe.snapshot import Answers, CreationDelay, Question, Refusal, Snapshot
 from .observe.spec import SpecView, read_spec
-from .observe.stored_status import StoredStatus, read_shortest_grace, read_stored_status
+from .observe.stored_status import StoredStatus, read_stored_status
 from .observe.workload import with_access
 from .observe.world import observe_machine
 from .report.status import build_status

@@ -12,10 +12,10 @@ from fivespot.lending.causes import CauseKeys
 from fivespot.lending.health import NOT_UP, REPORT_TIMEOUT, OutOfDateReason, State
 from fivespot.lending.kinds import MACHINES, Children, LendableKind, ScheduleId
 from fivespot.lending.problems import Code, Problem, Severity
-from fivespot.lending.status import items_at, read_instant, text_at
 from fivespot.providers.registry import SHIPPED
 from fivespot.runtime import Object, Resource
 from fivespot.runtime.objects import rfc3339
+from fivespot.views.orders import last_edit
 from fivespot.views.plain_words import plain
 from fivespot.views.reader import ClusterReader, list_schedules, optional_lendings, schedule_state
 from fivespot.views.shown_problems import problem_line, shown_problems
@@ -129,10 +129,6 @@ async def check_machines(scope: Scope, result: CheckResult) -> None:
     causes, lendings = CauseKeys(), _SummaryReader(scope)
     for obj in machines:
         machine, key = await lendings.read(MACHINES, obj), obj.key
-        if _is_unreconciled(machine, obj, now):
-            advice = "Check that a manager runs, and serves that namespace (--namespaces)."
-            problem = f"no controller has reported on the current spec of {key}"
-            result.error("MachineIgnored", problem, advice, cause=Cause("", key))
         for code, each in _machine_findings(machine, obj, scope):
             report = result.error if each.severity is Severity.ERROR else result.warning
             advice = _EXPLAIN
@@ -253,9 +249,5 @@ async def _check_sets_and_capacities(
 
 def _just_edited(obj: Object, now: datetime) -> bool:
     """Whether the object was written so recently that its controller may not have reported yet."""
-    writes = items_at(obj.decode(truncate=True), "metadata", "managedFields")
-    times = [
-        obj.head.creation_timestamp,
-        *(text_at(each, "time") for each in writes if not text_at(each, "subresource")),
-    ]
-    return any(instant and now - instant < REPORT_TIMEOUT for instant in map(read_instant, times))
+    edited = last_edit(obj.head, obj.decode(truncate=True))
+    return edited is not None and now - edited < REPORT_TIMEOUT

@@ -1,165 +1,195 @@
-"""Gathers the times and phrases for the first sentences of ``fivespot why``: where a server is, and why. Pure.
+"""Gathers the times and facts for the first sentences of ``fivespot why``: where a server is, and why. Pure.
 
-``evaluated`` is a dry run of the reconciliation. Its ``status`` is what the controller would write now, and
-``reported`` is what it last wrote. ``plan.want`` is the reason why the Machine should or should not exist, and
-``announced`` is the schedule's next transition time.
+``evaluated`` is a dry run of the reconciliation. ``plan.want`` is the reason why the Machine should or should not
+exist, and ``announced`` is the schedule's next transition time.
 """
 
 from __future__ import annotations
 
+from dataclasses import dataclass
 from datetime import datetime
 from typing import Final
 
-from fivespot.api import ConditionType, Reason
+from fivespot.api import ConditionType, Reason, names
 from fivespot.api.names import ProviderReason
 from fivespot.contract import Resolved, clean
-from fivespot.forecast.lending import MachineForecast
+from fivespot.contract.quoting import as_typed
 from fivespot.lending.controls import Want
-from fivespot.lending.health import REPORT_TIMEOUT
+from fivespot.lending.former_names import is_leaving
 from fivespot.lending.status import Status
-from fivespot.runtime.objects import rfc3339
+from fivespot.views.blockers import Blocker
 from fivespot.views.explanation.judge import Evaluated
-from fivespot.views.explanation.opening import Circumstances
+from fivespot.views.facts import Claim, Fact
 from fivespot.views.plain_words import plain
-from fivespot.views.wording import sentence, verdict_phrase
+from fivespot.views.times import Return
+from fivespot.views.wording import verdict_phrase
 
 _MAX_TEXT_BYTES: Final = 1024
 
 
-def circumstances(evaluated: Evaluated, forecast: MachineForecast, name: str, unknown: str) -> Circumstances:
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Circumstances:
+    """What the sentences need beside the machine's health.
+
+    :param word: the state under which all views count it.
+    :param decision: why the Machine should or should not exist; None if that is not known.
+    :param overruled: something other than the schedule decides.
+    :param hold: the clause on a hold, a pause or the administrator's stop, if there is one.
+    :param progress: what a join or a hand-back waits for.
+    :param unknown: why the present state cannot be judged. ``status`` is then the controller's last report.
+    :param ending: the end of the present lending, unless something blocks it.
+    :param may_go_on: a hold outlasts the window, so that the next window may prolong the lending.
+    :param next_lending: until when it is back, unless something blocks the next lending.
+    :param running: its Machine exists, and nobody has deleted it yet.
+    """
+
+    name: str
+    now: datetime
+    status: Status
+    word: str
+    blocker: Blocker | None
+    decision: Fact | None
+    overruled: bool
+    hold: str
+    progress: Fact
+    unknown: str
+    ending: Return | None
+    may_go_on: bool
+    next_lending: Fact | None
+    running: bool
+    deleting: bool
+
+    @property
+    def stuck(self) -> bool:
+        """Whether a lending cannot end as planned. A duplicate only keeps the next one from beginning."""
+        return self.blocker not in (None, Blocker.DUPLICATE)
+
+
+def circumstances(evaluated: Evaluated, name: str, word: str, blocker: Blocker | None, unknown: str) -> Circumstances:
     """Gather the inputs of the opening sentences. ``unknown`` says why the evaluation is uncertain, if it is."""
-    snapshot = evaluated.snapshot
-    status = evaluated.reported if unknown else evaluated.status
-    machine = snapshot.machine
-    back_until, at_least = _back_until(evaluated, forecast)
-    shutdown = forecast.first_shutdown if _has_forecast(evaluated) else None
-    early_drain = _early_drain(status, forecast, snapshot.now)
+    snapshot, status = evaluated.snapshot, evaluated.shown
+    machine, hold, close = snapshot.machine, snapshot.own_pause, evaluated.announced
+    hold_end = hold.until if hold is not None else None
+    next_lending = _next_lending(evaluated) if blocker is None else None
     return Circumstances(
         name=name,
         now=snapshot.now,
         status=status,
-        decision=clean(_describe_desired_state(evaluated, back_until), _MAX_TEXT_BYTES),
+        word=word,
+        blocker=blocker,
+        decision=_decision(evaluated, next_lending and next_lending.at),
+        overruled=not evaluated.plan.want.by_schedule,
         hold=clean(_describe_pause(evaluated, status), _MAX_TEXT_BYTES),
-        progress=clean(sentence(plain(status.message if unknown else _describe_progress(evaluated))), _MAX_TEXT_BYTES),
+        progress=_quoting(Claim.REMARK, status.message) if unknown else _progress(evaluated),
         unknown=clean(unknown, _MAX_TEXT_BYTES),
-        lent_until=early_drain or status.handback_deadline or (shutdown.drain if shutdown else None),
-        back_until=back_until,
-        at_least=at_least,
+        ending=evaluated.ending if blocker in (None, Blocker.DUPLICATE) else None,
+        may_go_on=evaluated.plan.verdict.active and bool(hold_end and close and close < hold_end),
+        next_lending=next_lending,
         deleting=snapshot.head.deleting,
-        running=_reported_running(status) if unknown else machine is not None and not machine.deleting,
+        running=evaluated.situation.running if unknown else machine is not None and not machine.deleting,
     )
 
 
-def _early_drain(status: Status, forecast: MachineForecast, now: datetime) -> datetime | None:
-    """Return the end of a grace period that a control such as a reclaim has begun, whatever the deadline is."""
-    leads_to_deadline = status.decided_by in (Want.INACTIVE, Want.HANDING_BACK, Want.BOOKED)
-    if leads_to_deadline or (drain := status.next_cleanup) is None:
-        return None
-    decision = forecast.decision_at(max(drain, now))
-    reclaim_ends_first = status.decided_by == Want.RECLAIMED and not decision.want.down
-    return None if decision.freezes or reclaim_ends_first else drain
-
-
-def _has_forecast(evaluated: Evaluated) -> bool:
-    """Whether the forecast holds. A schedule without a verdict may still announce a change, which nothing acts on."""
-    return isinstance(evaluated.snapshot.world.resolution, Resolved) or evaluated.plan.next_cleanup is not None
-
-
-def _reported_running(status: Status) -> bool:
-    return status.has_machine and (status.ready or status.condition(ConditionType.SCHEDULED).is_true)
-
-
-def _back_until(evaluated: Evaluated, forecast: MachineForecast) -> tuple[datetime | None, bool]:
-    """Return when the server is lent again, and whether it may be later: a schedule announces only one change."""
-    now, next_transition = evaluated.snapshot.now, evaluated.announced
+def _next_lending(evaluated: Evaluated) -> Fact | None:
+    """Say until when the server is back. It may be for longer, because a schedule announces only one change."""
+    now, next_transition, forecast = evaluated.snapshot.now, evaluated.announced, evaluated.forecast
     if not isinstance(evaluated.snapshot.world.resolution, Resolved):
-        return None, False
+        return None
     starts = (each.start for each in forecast.lendings if each.start and each.start > now and not each.too_short)
     if (start := next(starts, None)) is not None:
-        return start, not evaluated.plan.verdict.active and start != next_transition
-    reclaims_end = forecast.released(now)
-    if reclaims_end is None:
-        return None, False
-    earliest = (
-        max(reclaims_end, next_transition or now)
-        if forecast.decision_at(reclaims_end).want.by_schedule
-        else reclaims_end
-    )
-    return (earliest, True) if earliest > now else (None, False)
+        is_announced = evaluated.plan.verdict.active or start == next_transition
+        return Fact(Claim.BACK_UNTIL if is_announced else Claim.BACK_AT_LEAST, start)
+    if (earliest := forecast.released(now)) is None:
+        return None
+    if forecast.decision_at(earliest).want.by_schedule:
+        earliest = max(earliest, next_transition or now)
+    return Fact(Claim.BACK_AT_LEAST, earliest) if earliest > now else None
 
 
-def _describe_desired_state(evaluated: Evaluated, back_until: datetime | None) -> str:
+def _decision(evaluated: Evaluated, back_until: datetime | None) -> Fact | None:
     """Say why the Machine should or should not exist."""
     snapshot, want = evaluated.snapshot, evaluated.plan.want
-    schedule, resolution = f"Its schedule {snapshot.spec.schedule.name}", snapshot.world.resolution
     if snapshot.head.deleting:
-        waits = "The deletion of its ScheduledMachine waits until its reclaims and bookings end."
-        return waits if snapshot.stored.kept_for else "Its ScheduledMachine is being deleted."
+        return Fact(Claim.DELETION_WAITS if snapshot.stored.kept_for else Claim.DELETED)
     if want is Want.KILLED:
-        return "Its kill switch is on."
+        return Fact(Claim.KILL_SWITCH)
+    if want is Want.DISABLED and is_leaving(snapshot.head):
+        return _quoting(Claim.LEFT_SET, snapshot.head.labels.get(names.LABEL_SET, ""))
     if want is Want.DISABLED:
-        return "It is disabled by spec.enabled."
-    if want is Want.HANDING_BACK and (close := evaluated.status.handback_close or evaluated.announced) is not None:
-        too_short = "" if snapshot.machine is not None else ", which leaves too little time to lend it"
-        return f"{schedule} closes at {rfc3339(close)}{too_short}."
+        return Fact(Claim.DISABLED)
     if want in (Want.ACTIVE, Want.INACTIVE):
-        if not isinstance(resolution, Resolved):
-            return ""
-        if (announced := evaluated.announced) is not None and announced < snapshot.now - REPORT_TIMEOUT:
-            return f"{schedule} has not changed as announced for {rfc3339(announced)}."
-        shown = resolution.display
-        if shown.reason == ProviderReason.OVERRIDDEN and shown.message:
-            return sentence(f"{schedule} is {shown.message}")
-        return f"{schedule} {verdict_phrase(resolution.active, shown.reason)}."
-    message = evaluated.status.condition(ConditionType.SCHEDULED).message
-    reclaim = snapshot.reclaim
-    if want is Want.RECLAIMED and reclaim and reclaim.until and reclaim.until == back_until and not snapshot.machine:
-        # The first sentence has that time.
-        message = message.replace(f" until {rfc3339(reclaim.until)}", "", 1)
+        return _verdict(evaluated)
+    if want is Want.HANDING_BACK and (close := evaluated.status.handback_close or evaluated.announced) is not None:
+        return _close(evaluated, close)
+    return _owners_wish(evaluated, back_until)
+
+
+def _verdict(evaluated: Evaluated) -> Fact | None:
+    """Give the schedule's verdict, with its own reason unless that is merely the time of day."""
+    resolution, name = evaluated.snapshot.world.resolution, evaluated.snapshot.spec.schedule.name
+    if not isinstance(resolution, Resolved):
+        return None
+    claim, shown = Claim.SCHEDULE_ACTIVE if resolution.active else Claim.SCHEDULE_INACTIVE, resolution.display
+    if shown.reason == ProviderReason.OVERRIDDEN and shown.message:
+        return _quoting(claim, f"{name} is {shown.message}")
+    verdict = f"{name} {verdict_phrase(resolution.active, shown.reason)}"
+    says_all = resolution.active or (shown.reason == ProviderReason.WINDOW_CLOSED and evaluated.announced is not None)
+    return _quoting(claim, verdict if says_all or not shown.message else f"{verdict}: {shown.message}")
+
+
+def _close(evaluated: Evaluated, close: datetime) -> Fact:
+    snapshot = evaluated.snapshot
+    moved = isinstance(snapshot.world.resolution, Resolved) and evaluated.announced != close
+    usual = Claim.SCHEDULE_CLOSES if evaluated.shown.has_machine else Claim.WINDOW_TOO_SHORT
+    return Fact(Claim.CLOSE_MOVED if moved else usual, close, snapshot.spec.schedule.name)
+
+
+def _owners_wish(evaluated: Evaluated, back_until: datetime | None) -> Fact:
+    snapshot, want = evaluated.snapshot, evaluated.plan.want
     if want is Want.TAKEN_BACK and (other := evaluated.status.taken_back_by):
-        return sentence(f"the same server is also listed as {other}, and is kept for its owner there")
-    if want is Want.BOOKED and snapshot.booking is not None and snapshot.machine is None:
-        return "Too little time is left to lend it before a booking begins."
-    own_booking = want is Want.BOOKED and snapshot.booking is not None and not snapshot.booking.on
-    return sentence(f"it is {message}" if want is Want.RECLAIMED or own_booking else message)
+        return Fact(Claim.KEPT_ELSEWHERE, words=other)
+    booking = snapshot.booking if want is Want.BOOKED else None
+    if booking is not None and not evaluated.shown.has_machine:
+        return Fact(Claim.BOOKING_TOO_CLOSE)
+    reclaim = snapshot.reclaim if want is Want.RECLAIMED and not evaluated.shown.has_machine else None
+    if reclaim is not None and back_until is not None and reclaim.until == back_until and not reclaim.start:
+        # The first sentence has that time.
+        by, reason = reclaim.by and f" by {reclaim.by}", reclaim.reason and f": {as_typed(reclaim.reason)}"
+        return _quoting(Claim.KEPT_BY_OWNER, f"reclaimed{by}{reason}")
+    is_own = want is Want.RECLAIMED or (booking is not None and not booking.on)
+    message = evaluated.status.condition(ConditionType.SCHEDULED).message
+    return _quoting(Claim.KEPT_BY_OWNER if is_own else Claim.REMARK, message)
 
 
 def _describe_pause(evaluated: Evaluated, status: Status) -> str:
     """Name the hold, pause or administrator's stop that applies, as a clause."""
     snapshot = evaluated.snapshot
-    if snapshot.stop_lease:
-        # The remedy's command names the Lease and its annotation.
-        note = status.condition(ConditionType.PAUSED).message.partition(": ")[2]
-        return "an administrator has stopped the manager" + (f": {note}" if note else "")
-    if (pause := snapshot.own_pause) is not None:
+    if (pause := snapshot.own_pause) is not None and not snapshot.stop_lease:
         own = f"it is {pause}" if pause.by or pause.until else f"{snapshot.head.name} is paused by an annotation"
         return f"Cluster {snapshot.spec.cluster} is paused, and {own}" if snapshot.world.cluster.paused else own
-    return status.condition(ConditionType.PAUSED).message or status.message
+    message = status.condition(ConditionType.PAUSED).message or status.message
+    return f"the manager is {message}" if snapshot.stop_lease else message
 
 
-def _describe_progress(evaluated: Evaluated) -> str:
+def _progress(evaluated: Evaluated) -> Fact:
     """Say what a join or a hand-back waits for."""
     machine, plan = evaluated.snapshot.machine, evaluated.plan
     if plan.reason == Reason.MACHINE_CREATED and machine is None:
-        return "the manager has yet to create its Machine"
+        return Fact(Claim.MANAGER_IS_NEXT, words="create")
     if machine is None or plan.stalled:
-        return plan.message
+        return _quoting(Claim.REMARK, plan.message)
     if machine.deleting:
         if machine.tearing_down:
-            return "its provider is cleaning the server up"
-        if (pods := _bullet_points(machine.deleting_message)) and machine.draining:
-            return f"the drain waits for {pods}"
-        return f"Cluster API reports: {machine.deleting_message}" if machine.deleting_message else "it is being drained"
+            return Fact(Claim.CLEANING_UP)
+        if machine.deleting_message:
+            return _quoting(Claim.DRAIN_WAITS if machine.draining else Claim.REMOVAL_WAITS, machine.deleting_message)
+        return Fact(Claim.DRAINING if machine.draining else Claim.REMOVAL_IS_NEXT)
     if plan.want.down:
-        return "the manager has yet to delete its Machine" if plan.steps else plan.message
+        return Fact(Claim.MANAGER_IS_NEXT, words="delete") if plan.steps else _quoting(Claim.REMARK, plan.message)
     if machine.node_problem is not None and machine.node:
-        said = machine.node_problem.message
-        return f"its node is not ready: {_bullet_points(said) or said}".removesuffix(": ")
-    if machine.provider_id and not machine.misses_infrastructure:
-        return "the server is set up, and its node is not ready yet"
-    return "its provider has not finished setting the server up"
+        return _quoting(Claim.PROBLEM, ": ".join(filter(None, ("its node is not ready", machine.node_problem.message))))
+    return Fact(Claim.NODE_STARTING if machine.provider_id and not machine.misses_infrastructure else Claim.SETTING_UP)
 
 
-def _bullet_points(message: str) -> str:
-    """Return the causes that Cluster API lists with asterisks in the message of a condition."""
-    return "; ".join(each.strip() for each in message.split("* ")[1:])
+def _quoting(claim: Claim, message: str) -> Fact:
+    return Fact(claim, words=clean(plain(message), _MAX_TEXT_BYTES))

@@ -8,23 +8,40 @@ exist, and ``reported`` is the status that the controller last wrote.
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping
+from dataclasses import replace
 from datetime import datetime
 from string import Template
 
 from fivespot.api import Reason, names
 from fivespot.contract.reclaim import read_reclaims
 from fivespot.lending.controls import CAUSES, Want
+from fivespot.lending.deadline import SLACK
 from fivespot.lending.former_names import is_leaving, unexpired_reclaims
+from fivespot.lending.problems import Code
 from fivespot.runtime import Head
 from fivespot.views.explanation.judge import Evaluated
-from fivespot.views.explanation.verdict import CLUSTERS, MACHINES, Remedy, edit_spec
+from fivespot.views.explanation.verdict import CLUSTERS, MACHINES, Remedy, edit_spec, solving
 
 
 def control_remedies(evaluated: Evaluated, user: str) -> Iterator[Remedy]:
     """Yield a remedy for each request of a person that keeps the machine from following its schedule."""
-    yield from _for_blocked_lending(evaluated, user)
-    yield from _for_pauses(evaluated, user)
-    yield from _for_administrator_stop(evaluated)
+    host = evaluated.reported.host
+    if host is not None and host.kept_by_owner and host.window_close is None and not evaluated.snapshot.head.deleting:
+        yield _end_of_take_back(evaluated.snapshot.head)
+    yield from _for_short_reclaim(evaluated)
+    yield from (replace(remedy, optional=True) for remedy in _for_blocked_lending(evaluated, user))
+    yield from solving((*_for_pauses(evaluated, user), *_for_administrator_stop(evaluated)), Code.HELD, Code.AT_RISK)
+
+
+def _for_short_reclaim(evaluated: Evaluated) -> Iterator[Remedy]:
+    reclaim, ending = evaluated.snapshot.reclaim, evaluated.ending
+    if reclaim is None or reclaim.until is None or not evaluated.shown.has_machine or evaluated.shown.vacated:
+        return
+    if evaluated.forecast.decision_at(reclaim.until).want.down or (ending and ending.back + SLACK < reclaim.until):
+        return
+    advice = "the reclaim may end before the server is back; if you need the server, reclaim it for longer"
+    head = evaluated.snapshot.head
+    yield Remedy("LongerReclaim", advice, f"fivespot reclaim {head.namespace}/{head.name} --now --for 1h")
 
 
 def _end_of_take_back(head: Head) -> Remedy:
@@ -55,9 +72,6 @@ def _for_blocked_lending(evaluated: Evaluated, user: str) -> Iterator[Remedy]:
         yield Remedy("ListBookings", "to list the reclaims and bookings that keep this ScheduledMachine", listing)
     if snapshot.head.deleting:
         return
-    host = evaluated.reported.host
-    if host is not None and host.kept_by_owner and host.window_close is None:
-        yield _end_of_take_back(snapshot.head)
     if set_name := snapshot.head.labels.get(names.LABEL_SET):
         from fivespot.controllers.scheduledmachineset import stopped_by_set  # noqa: PLC0415 - only members need it
 

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from dataclasses import asdict
 from typing import Any
 
 from fivespot.contract.reclaim import Emergency, Reclaim
@@ -49,7 +48,7 @@ def to_json(answer: Explanation) -> dict[str, Any]:
         "next": [{"at": entry.at and rfc3339(entry.at), "what": entry.what} for entry in answer.next],
         "reported": _statement_json(answer.reported) if answer.reported is not None else None,
         "also": [_statement_json(statement) for statement in (*answer.schedule_warnings, *answer.also)],
-        "remedies": [asdict(remedy) for remedy in answer.remedies],
+        "remedies": [remedy.to_json() for remedy in answer.remedies],
         "notRead": [
             {
                 "verb": unread.verb,

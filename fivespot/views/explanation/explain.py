@@ -22,21 +22,24 @@ from fivespot.contract.reclaim import Reclaim
 from fivespot.controllers.scheduledmachine import Snapshot, describe_step
 from fivespot.lending.cluster_api import Known
 from fivespot.lending.controls import CAUSES, Want
-from fivespot.lending.health import REPORT_TIMEOUT, Announced, Health, State, health_of
+from fivespot.lending.health import REPORT_TIMEOUT, Health, State, health_of
 from fivespot.lending.owners import owners_of
 from fivespot.lending.problems import WORKLOAD_CONDITIONS, Code
 from fivespot.lending.servers import server_of
 from fivespot.lending.status import Status, mapping_at, read_instant
 from fivespot.runtime.objects import rfc3339
-from fivespot.views.explanation.circumstances import circumstances
-from fivespot.views.explanation.coming import Next, coming, forecast_of
+from fivespot.views.blockers import blocker_of
+from fivespot.views.explanation.circumstances import Circumstances, circumstances
+from fivespot.views.explanation.coming import coming
 from fivespot.views.explanation.judge import Evaluated
 from fivespot.views.explanation.live import Unread
-from fivespot.views.explanation.opening import Circumstances, Opening, opening
+from fivespot.views.explanation.opening import Opening, opening
 from fivespot.views.explanation.remedies import remedies
 from fivespot.views.explanation.verdict import Remedy, Settled
+from fivespot.views.facts import Fact
 from fivespot.views.schedule_warnings import warnings_for_machines
 from fivespot.views.shown_problems import server_to_check, with_changed_host_id
+from fivespot.views.state_words import state_word
 from fivespot.views.summaries import summarize_machine
 from fivespot.views.wording import SIBLING, address_of, verdict_word, whose
 
@@ -114,7 +117,7 @@ class Explanation:
     message: str
     node: str
     due: tuple[str, ...]
-    next: tuple[Next, ...]
+    next: tuple[Fact, ...]
     reported: Statement | None
     also: tuple[Statement, ...]
     remedies: tuple[Remedy, ...]
@@ -152,21 +155,24 @@ def explain(evaluated: Evaluated, user: str = "") -> Explanation:
     ready = _statement(evaluated.status, ConditionType.READY)
     decision = _desired_state(evaluated)
     schedule = _schedule(evaluated)
-    health = _present_health(evaluated, schedule)
+    health = _present_health(evaluated)
     settled = _settled(evaluated, health)
     owned = _owners_and_address(evaluated, health)
     phase, reason, message = _state(evaluated, ready)
     late = _late_condition(evaluated, health)
     name = f"{snapshot.head.namespace}/{snapshot.head.name}"
-    unknown = (message or _schedule_read_error(snapshot)) if _is_uncertain(evaluated) else ""
-    forecast = forecast_of(evaluated)
+    unknown = (message or _schedule_read_error(snapshot)) if evaluated.uncertain else ""
+    blocker = blocker_of(evaluated.shown, health)
+    word = state_word(evaluated.shown, health, evaluated.orders, snapshot.now)
+    facts = circumstances(evaluated, f"{name} ({owned})" if owned else name, word, blocker, unknown)
+    advice = remedies(evaluated, health, blocker, user)
     machine = snapshot.machine
     return Explanation(
         machine=name,
         settled=settled,
         health=health,
-        circumstances=circumstances(evaluated, forecast, f"{name} ({owned})" if owned else name, unknown),
-        up=None if _needs_unreadable_schedule(evaluated) else not plan.want.down,
+        circumstances=facts,
+        up=None if evaluated.needs_unreadable_schedule else not plan.want.down,
         decided_by=decision.reason,
         because=decision.message,
         since=decision.since,
@@ -177,10 +183,10 @@ def explain(evaluated: Evaluated, user: str = "") -> Explanation:
         message=clean(message, _TEXT),
         node=clean(machine.node, _TEXT) if machine is not None else "",
         due=tuple(describe_step(snapshot, step) for step in plan.steps),
-        next=tuple(coming(evaluated, forecast)),
+        next=tuple(coming(evaluated, facts)),
         reported=_differing_report(evaluated, ready, settled),
         also=tuple(_other_conditions(evaluated.status, health, late)),
-        remedies=tuple(replace(each, problem=clean(each.problem, _TEXT)) for each in remedies(evaluated, user)),
+        remedies=tuple(replace(each, problem=clean(each.problem, _TEXT)) for each in advice),
         unread=evaluated.unread,
         at=snapshot.now,
         late=late,
@@ -203,15 +209,6 @@ def _desired_state(evaluated: Evaluated) -> Statement:
     return replace(scheduled, reason=evaluated.plan.want.value, since=_if_past(scheduled.since, snapshot.now))
 
 
-def _needs_unreadable_schedule(evaluated: Evaluated) -> bool:
-    return evaluated.plan.want.by_schedule and isinstance(evaluated.snapshot.world.resolution, Unreadable)
-
-
-def _is_uncertain(evaluated: Evaluated) -> bool:
-    """Whether the dry run lacked an input, so that its result cannot be trusted."""
-    return bool(evaluated.unanswered) or evaluated.plan.quiet or _needs_unreadable_schedule(evaluated)
-
-
 def _sibling_should_have_left(evaluated: Evaluated) -> bool:
     """Whether another ScheduledMachine has the server and should have returned it. Taking turns is no problem."""
     if evaluated.holder_key is None:
@@ -222,31 +219,23 @@ def _sibling_should_have_left(evaluated: Evaluated) -> bool:
     return holder.late_back or not holder.wanted
 
 
-def _present_health(evaluated: Evaluated, schedule: ScheduleFacts) -> Health:
-    """Return the health from the dry run, or from the stored status if the dry run is uncertain."""
-    snapshot = evaluated.snapshot
-    health = (
-        health_of(evaluated.reported, snapshot.head.generation)
-        if _is_uncertain(evaluated)
-        else _merged_health(evaluated)
-    )
-    if schedule.active is not None:
-        announced = Announced(snapshot.spec.schedule.name, schedule.active, schedule.since, schedule.next_change)
-        health = health.at(snapshot.now, announced)
+def _present_health(evaluated: Evaluated) -> Health:
+    """Return the health from the dry run, or from the stored status if that is the one to go by."""
+    health = evaluated.reported_health if evaluated.shown is evaluated.reported else _merged_health(evaluated)
     return with_changed_host_id(health, evaluated.status.unconfirmed, server_of(mapping_at(evaluated.body, "spec")))
 
 
 def _merged_health(evaluated: Evaluated) -> Health:
-    """Return the health from the dry run, plus the stored problems that only the controller can detect."""
+    """Return the health from the dry run, plus what blocks it and the problems that only the controller can detect."""
     head = evaluated.snapshot.head
-    fresh, reported = health_of(evaluated.status, head.generation), health_of(evaluated.reported, head.generation)
+    fresh, reported = health_of(evaluated.status, head.generation), evaluated.reported_health
     # Whether a start is late depends on the manager's default timeout.
     by_code = {each.code: each for each in fresh.problems if each.reason != NOT_READY_IN_TIME}
     for each in reported.problems:
         # The controller has other rights than this user.
         read_failed = each.code is Code.UNREADABLE or each.reason == PROVIDER_UNREADABLE
         still_late = each.code is Code.LATE and (fresh.late or not fresh.settled)
-        if read_failed or still_late or each.code is Code.AT_RISK:
+        if read_failed or still_late or each.code in (Code.AT_RISK, Code.OUT_OF_DATE, Code.BLOCKED):
             by_code[each.code] = each
     if Code.LATE in by_code:
         by_code.pop(Code.AT_RISK, None)
@@ -260,7 +249,7 @@ def _merged_health(evaluated: Evaluated) -> Health:
 
 def _settled(evaluated: Evaluated, health: Health) -> Settled:
     """Say whether the machine is in the desired state."""
-    if _is_uncertain(evaluated):
+    if evaluated.uncertain:
         return Settled.CANNOT_TELL
     settled = Settled.of(health)
     if settled is Settled.AS_WANTED and _sibling_should_have_left(evaluated):

@@ -1,7 +1,6 @@
-"""Explains a machine to somebody with the owner's role. Pure.
+"""Explains a machine to somebody who may not read Machines and Clusters, such as a server's owner. Pure.
 
-That role may not read Machines and Clusters, so the controller's decision cannot be repeated. Its report is shown
-instead, with only the advice that an owner can follow.
+The controller's decision cannot be repeated then. Its report is shown instead.
 """
 
 from __future__ import annotations
@@ -11,42 +10,44 @@ from dataclasses import replace
 
 from fivespot.contract.reclaim import Emergency, Reclaim
 from fivespot.lending.owners import Owners
+from fivespot.lending.problems import Code
 from fivespot.runtime import Key
 from fivespot.runtime.client.identity import Identity
-from fivespot.views.explanation.coming import Next, booking_begins
 from fivespot.views.explanation.explain import Explanation
 from fivespot.views.explanation.verdict import Remedy, Settled
 from fivespot.views.summaries import LendingSummary
 
 
-def for_owner(explanation: Explanation, machine: LendingSummary, user: Identity) -> Explanation:
-    """Fill in an inconclusive explanation from the stored status, unless that is of an earlier generation."""
-    machine = replace(machine, health=explanation.health).at(explanation.at, None)
-    health = machine.health
-    status = machine.status
-    if not health.current:
+def is_denied(explanation: Explanation) -> bool:
+    """Whether an explanation is inconclusive because its user lacks a right."""
+    return explanation.settled is Settled.CANNOT_TELL and any(unread.denied for unread in explanation.unread)
+
+
+def by_report(explanation: Explanation, machine: LendingSummary, owner: Identity | None) -> Explanation:
+    """Fill in an inconclusive explanation from the stored status, unless a new status is about to be written.
+
+    :param owner: the user, if they have only the owner's role. They get only advice that an owner can follow.
+    """
+    health, status = explanation.health, machine.status
+    if not health.current and explanation.circumstances.blocker is None:
         return explanation
-    coming = (
-        Next(status.next_cleanup or status.handback_start, "the drain begins"),
-        Next(health.deadline.gone_by, "the server is due back"),
-        *(Next(each.start, booking_begins(each), is_booking=True) for each in machine.reclaims),
-    )
-    ahead = (entry for entry in coming if entry.at is not None and entry.at > explanation.at)
+    # A missing right matters only where the report leaves a problem unexplained, so it comes last.
+    rights = [each for each in explanation.remedies if each.code == "CheckOwnRight"]
+    others = [each for each in explanation.remedies if each not in rights]
+    remedies = [*others, *rights] if health.first_problem else others
     return replace(
         explanation,
         settled=Settled.NOT_AS_WANTED if explanation.kept_by_sibling else Settled.of(health),
-        health=health,
         circumstances=replace(explanation.circumstances, unknown=""),
         phase=status.phase,
         reason=status.reason,
         message=status.message,
         node=status.node,
-        next=tuple(sorted(ahead, key=lambda entry: entry.at or explanation.at)),
         drain_start=status.handback_start,
         gone_by=status.handback_deadline,
         reported=None,
-        remedies=tuple(_remedies(explanation, machine, user)),
-        unread=(),
+        remedies=tuple(remedies if owner is None else _owners_remedies(explanation, machine, owner)),
+        unread=explanation.unread if owner is None else (),
     )
 
 
@@ -59,18 +60,19 @@ def ask_operator_to_end(reclaim: Reclaim, machine: Key) -> Remedy:
     limit = "no emergency" if isinstance(reclaim, Emergency) else "only your own reclaims on your own servers"
     advice = f"the owner's role ends {limit}, so ask an operator to run"
     which = f"={reclaim.name}" if reclaim.name else ""
-    return Remedy("AskOperator", advice, f"fivespot reclaim {machine} --end{which} --force")
+    return Remedy("AskOperator", advice, f"fivespot reclaim {machine} --end{which} --force", optional=True)
 
 
-def _remedies(explanation: Explanation, machine: LendingSummary, user: Identity) -> Iterator[Remedy]:
-    if machine.health.first_problem is not None:
-        yield Remedy("AskOperator", "to have the cause found, ask an operator to run", f"fivespot why {machine.key}")
-    usable = {"ExplainMachine", "ListBookings"}
+def _owners_remedies(explanation: Explanation, machine: LendingSummary, user: Identity) -> Iterator[Remedy]:
+    known = replace(explanation, circumstances=replace(explanation.circumstances, unknown=""))
+    if (problem := known.opening.problem or explanation.health.problem(Code.HELD)) is not None:
+        advice = "tell the people who run the cluster, and ask them to run"
+        yield Remedy("AskOperator", advice, f"fivespot why {machine.key}", solves=(problem.code,))
+    usable = {"ExplainMachine", "ListBookings", "TakeBack", "LongerReclaim"}
     if (reclaim := explanation.reclaim) is not None:
         in_force = (reclaim, *(each for each in machine.reclaims if each.in_force(explanation.at)))
-        if (
-            foreign := next((each for each in in_force if not owner_may_end(each, machine.owners, user)), None)
-        ) is None:
+        foreign = next((each for each in in_force if not owner_may_end(each, machine.owners, user)), None)
+        if foreign is None:
             usable.add("UndoReclaimed")
         else:
             yield ask_operator_to_end(foreign, machine.key)

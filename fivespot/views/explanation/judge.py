@@ -10,21 +10,20 @@ from functools import cached_property
 from typing import Any, Protocol
 
 from fivespot.api import names
+from fivespot.contract import Resolved, Unreadable
 from fivespot.controllers.scheduledmachine import Answers, Inputs, Plan, Snapshot, SpecView, replay_decision
+from fivespot.forecast.forecast import Period
+from fivespot.forecast.lending import FOREVER, MachineForecast, announced_windows, forecast_machine
 from fivespot.forecast.situation import Situation, read_situation
-from fivespot.lending.health import health_of
+from fivespot.lending.health import Health, health_of
 from fivespot.lending.kinds import SCHEDULED_MACHINES
-from fivespot.lending.status import Status, mapping_at, read_instant, text_at, value_at
-from fivespot.runtime import (
-    ApiError,
-    Client,
-    Clock,
-    GroupKind,
-    Head,
-    Key,
-    Object,
-)
+from fivespot.lending.status import Status, mapping_at, text_at
+from fivespot.runtime import ApiError, Client, Clock, GroupKind, Head, Key, Object
+from fivespot.views.blockers import NOTHING_KNOWN, Blocker, Surroundings, blocker_of, health_at
 from fivespot.views.explanation.live import LiveInputs, SharedReads, Unread
+from fivespot.views.orders import Orders, read_orders
+from fivespot.views.summaries import ScheduleSummary, summarize_schedule
+from fivespot.views.times import Return, planned_return, return_under_way
 
 
 @dataclass(frozen=True)
@@ -39,6 +38,7 @@ class Evaluated:
     :param unanswered: the live read that failed, with the reason; "" when there is none.
     :param remembered: the plan waits because of a refused request or a limit that the controller has reported.
     :param holder: the ScheduledMachine that :attr:`holder_key` names, if it exists and could be read.
+    :param around: what the caller knows of Leases and duplicates.
     """
 
     snapshot: Snapshot
@@ -51,6 +51,7 @@ class Evaluated:
     unanswered: str = ""
     remembered: bool = False
     holder: Object | None = None
+    around: Surroundings = NOTHING_KNOWN
 
     @property
     def holder_key(self) -> Key | None:
@@ -65,18 +66,76 @@ class Evaluated:
         return Status(self.snapshot.stored.raw)
 
     @property
-    def situation(self) -> Situation:
-        """The input of its forecast, by the status that the controller would report."""
-        head = self.snapshot.head
-        health = health_of(self.status, head.generation)
-        spec = mapping_at(self.body, "spec")
-        return read_situation(spec, head.annotations, self.status, health, self.snapshot.now, deleting=head.deleting)
+    def uncertain(self) -> bool:
+        """Whether the dry run lacked an input, so that its result cannot be trusted."""
+        return bool(self.unanswered) or self.plan.quiet or self.needs_unreadable_schedule
+
+    @property
+    def needs_unreadable_schedule(self) -> bool:
+        return self.plan.want.by_schedule and isinstance(self.snapshot.world.resolution, Unreadable)
 
     @cached_property
+    def orders(self) -> Orders:
+        return read_orders(self.snapshot.head, self.body)
+
+    @cached_property
+    def schedule(self) -> ScheduleSummary | None:
+        return None if self.provider is None else summarize_schedule(self.snapshot.spec.schedule.kind, self.provider)
+
+    @cached_property
+    def surroundings(self) -> Surroundings:
+        """What the caller knows, with what the schedule and the Machine tell."""
+        problem = self.snapshot.machine.node_problem if self.snapshot.machine is not None else None
+        lost = problem.cluster_lost_since if problem is not None else None
+        stale = self.schedule.staleness(self.snapshot.now) if self.schedule is not None else None
+        return self.around._replace(stale_schedule=stale, cluster_lost=lost)
+
+    @cached_property
+    def reported_health(self) -> Health:
+        """The health by the controller's last report, as all views judge it."""
+        health = health_of(self.reported, self.snapshot.head.generation)
+        announced = self.schedule.announced if self.schedule is not None else None
+        return health_at(health, self.reported, self.orders, announced, self.surroundings, self.snapshot.now)
+
+    @cached_property
+    def shown(self) -> Status:
+        """The status to go by. That of the dry run is only true once a manager has carried out its steps."""
+        unattended = blocker_of(self.reported, self.reported_health) in (Blocker.MANAGER, Blocker.SCHEDULE)
+        return self.reported if self.uncertain or unattended else self.status
+
+    @cached_property
+    def situation(self) -> Situation:
+        """The input of its forecast."""
+        head = self.snapshot.head
+        health = health_of(self.shown, head.generation)
+        spec = mapping_at(self.body, "spec")
+        return read_situation(spec, head.annotations, self.shown, health, self.snapshot.now, deleting=head.deleting)
+
+    @cached_property
+    def forecast(self) -> MachineForecast:
+        """Its forecast, as far as the status of its schedule tells."""
+        now = self.snapshot.now
+        windows = announced_windows(now, self.announced, active=self.plan.verdict.active)
+        return forecast_machine(self.situation, windows, Period(now, FOREVER))
+
+    @cached_property
+    def ending(self) -> Return | None:
+        """The end of the present lending, if nothing blocks it."""
+        status, situation = self.shown, self.situation
+        if not status.has_machine:
+            return None
+        if not situation.running:
+            return return_under_way(status, situation, self.snapshot.now)
+        if isinstance(self.snapshot.world.resolution, Resolved) or status.next_cleanup is not None:
+            return planned_return(self.forecast, situation)
+        # A schedule without a verdict may still announce a change. Only a deadline that status has counts then.
+        start, deadline = status.handback_start, status.handback_deadline
+        return Return(start, deadline, promised=True) if start and deadline else None
+
+    @property
     def announced(self) -> datetime | None:
         """``status.nextTransitionTime`` of the schedule, also while it gives no verdict."""
-        body = self.provider.decode(truncate=True) if self.provider is not None else None
-        return read_instant(value_at(body, "status", "nextTransitionTime"))
+        return self.schedule.next if self.schedule is not None else None
 
 
 class ExplanationInputs(Inputs, Protocol):

@@ -29,22 +29,24 @@ from fivespot.contract.late import HANDBACK_OVERDUE, NODE_LOST, NOT_READY_IN_TIM
 from fivespot.lending.child_kinds import KUBEADM_CONFIG
 from fivespot.lending.cluster_api import Known
 from fivespot.lending.controls import Want
-from fivespot.lending.health import REPORT_TIMEOUT, health_of
+from fivespot.lending.health import Health
 from fivespot.lending.join_errors import LOST_ADVICE, JoinError, read_join_error
+from fivespot.lending.problems import Code
 from fivespot.lending.servers import server_of
 from fivespot.lending.status import mapping_at
 from fivespot.providers.shipped import SHIPPED
 from fivespot.runtime import GroupKind
+from fivespot.views.blockers import Blocker
+from fivespot.views.explanation.blocker_remedies import SEE_MANAGER, blocker_remedies
 from fivespot.views.explanation.control_remedies import control_remedies
 from fivespot.views.explanation.judge import Evaluated
 from fivespot.views.explanation.live import Unread
-from fivespot.views.explanation.verdict import CLUSTERS, MACHINES, Remedy, edit_spec
+from fivespot.views.explanation.verdict import CLUSTERS, MACHINES, Remedy, edit_spec, solving
 from fivespot.views.shown_problems import changed_host_id
 from fivespot.views.whereabouts import Whereabouts, whereabouts
 from fivespot.views.wording import server_of_handback
 
 _OWN: Final = names.PLURAL
-_SEE_MANAGER: Final = f"kubectl -n {names.SYSTEM_NAMESPACE} get deployments,pods,leases"
 _KILL: Final = """--type=merge -p '{"spec":{"killSwitch":true}}'"""
 _SURVIVES_FLUX: Final = " --field-manager=emergency"
 """Flux removes every field that kubectl has set under its own name."""
@@ -52,26 +54,27 @@ _APPLY: Final = "kubectl apply --server-side -f -"
 _SERVICE_ACCOUNT: Final = f"system:serviceaccount:{names.SYSTEM_NAMESPACE}:5spot-controller"
 
 
-def remedies(evaluated: Evaluated, user: str = "") -> Iterator[Remedy]:
+def remedies(evaluated: Evaluated, health: Health, blocker: Blocker | None, user: str = "") -> Iterator[Remedy]:
     """Yield the remedies that apply, the most important first. Of the objects, commands contain only names."""
     yield from _for_denied_reads(evaluated)
+    # Nothing else helps while something blocks the machine.
+    yield from solving(blocker_remedies(evaluated, health, blocker), *Code)
     if evaluated.holder is not None:
-        yield Remedy(
-            "ExplainMachine",
-            f"to see when the server comes back, ask about {evaluated.holder.key.name}",
-            f"fivespot why {evaluated.holder.key}",
-        )
-    yield from _for_unreachable_server(evaluated)
-    yield from _for_failed_join(evaluated)
-    yield from _for_unconfirmed_handbacks(evaluated)
+        advice = f"to see when the server comes back, ask about {evaluated.holder.key.name}"
+        yield Remedy("ExplainMachine", advice, f"fivespot why {evaluated.holder.key}", optional=True)
+    yield from solving(_for_failed_join(evaluated), Code.START_MISSED, Code.FAILED)
+    yield from solving(_for_unconfirmed_handbacks(evaluated), Code.NOT_CONFIRMED)
     yield from control_remedies(evaluated, user)
     if not evaluated.snapshot.head.deleting:
-        yield from _for_failing_schedule(evaluated)
-    yield from _for_blocked_machine(evaluated)
-    yield from _for_late_machine(evaluated)
-    yield from _for_unlaunchable_machine(evaluated)
-    yield from _for_missed_start(evaluated)
-    yield from _for_inactive_controller(evaluated)
+        yield from solving(_for_failing_schedule(evaluated), Code.NO_VERDICT, Code.AT_RISK, Code.OUT_OF_DATE)
+    yield from solving(_for_failed_creation(evaluated), Code.FAILED, Code.NOT_LAUNCHABLE)
+    if blocker not in (Blocker.MANAGER, Blocker.CLUSTER_API):
+        yield from solving(_for_stalled_provider(evaluated, health), Code.FAILED, Code.LATE)
+        yield from solving((*_for_slow_machine(evaluated), *_for_late_machine(evaluated)), Code.LATE)
+    yield from solving(_for_unlaunchable_machine(evaluated), Code.NOT_LAUNCHABLE, Code.UNKNOWN_FIELDS, Code.FAILED)
+    yield from solving(_for_missed_start(evaluated), Code.START_MISSED)
+    if blocker is not Blocker.MANAGER:
+        yield from _for_inactive_controller(evaluated)
 
 
 def right_to_read(unread: Unread) -> str:
@@ -86,17 +89,6 @@ def _for_denied_reads(evaluated: Evaluated) -> Iterator[Remedy]:
             yield Remedy(
                 "CheckOwnRight", f"ask for the right to read {unread.resource}, and check it", right_to_read(unread)
             )
-
-
-def _is_unreachable(evaluated: Evaluated) -> bool:
-    status = evaluated.status
-    return whereabouts(status, health_of(status, evaluated.snapshot.head.generation)) is Whereabouts.UNREACHABLE
-
-
-def _for_unreachable_server(evaluated: Evaluated) -> Iterator[Remedy]:
-    if _is_unreachable(evaluated):
-        advice = "check its power and network; to see what its guard has done, run on the server"
-        yield Remedy("CheckServer", advice, "fivespot-host status")
 
 
 def _for_unconfirmed_handbacks(evaluated: Evaluated) -> Iterator[Remedy]:
@@ -155,26 +147,20 @@ def _for_failing_schedule(evaluated: Evaluated) -> Iterator[Remedy]:
         else:
             yield Remedy("DescribeSchedule", "repair the schedule; to see its conditions and events", show)
         return
-    announced = evaluated.announced
-    if isinstance(resolution, Resolved) and announced is not None and announced < snapshot.now - REPORT_TIMEOUT:
-        yield Remedy(
-            "DescribeSchedule",
-            "see whether the schedule's controller runs and reports",
-            show,
-        )
+    if evaluated.surroundings.stale_schedule is not None:
         yield from _for_builtin_provider(kind)
+        yield Remedy("DescribeSchedule", "see whether the schedule's controller runs and reports", show)
 
 
 def _for_builtin_provider(kind: str) -> Iterator[Remedy]:
     if kind in SHIPPED:
-        yield Remedy("CheckManager", "see whether the manager runs", _SEE_MANAGER)
+        yield Remedy("CheckManager", "see whether the manager runs", SEE_MANAGER)
 
 
-def _for_blocked_machine(evaluated: Evaluated) -> Iterator[Remedy]:
-    """Yield the remedies for Cluster, templates, foreign objects, refusals, and slow machines."""
+def _for_failed_creation(evaluated: Evaluated) -> Iterator[Remedy]:
+    """Yield the remedies for Cluster, templates, foreign objects and refusals."""
     snapshot, plan, world = evaluated.snapshot, evaluated.plan, evaluated.snapshot.world
-    namespace, name = snapshot.head.namespace, snapshot.head.name
-    show = f"kubectl -n {namespace} describe {MACHINES} {name}"
+    namespace = snapshot.head.namespace
     if world.capi.installed is Known.NO and plan.want is Want.ACTIVE:
         yield Remedy("InstallClusterAPI", "install Cluster API", "clusterctl init")
     if world.cluster.exists is Known.NO and world.capi.version and not snapshot.head.deleting:
@@ -189,21 +175,17 @@ def _for_blocked_machine(evaluated: Evaluated) -> Iterator[Remedy]:
         yield from _name_conflicts_and_unusable_kinds(evaluated)
     if evaluated.remembered and plan.phase is Phase.ERROR:
         yield from _for_refused_request(evaluated, plan.reason)
-    yield from _for_stalled_provider(evaluated)
+
+
+def _for_slow_machine(evaluated: Evaluated) -> Iterator[Remedy]:
+    snapshot, plan = evaluated.snapshot, evaluated.plan
+    namespace, name = snapshot.head.namespace, snapshot.head.name
     if plan.reason == "ReplacementDelayed":
-        yield Remedy(
-            "ListEvents",
-            "see in its events how its Machine was lost",
-            f"kubectl -n {namespace} events --for {names.KIND}/{name}",
-        )
-    # The Machine is not in its desired state, and the controller can only wait for it. A quiet plan lacks its inputs.
-    if (
-        snapshot.machine is not None
-        and not plan.quiet
-        and not plan.settled
-        and not plan.steps
-        and plan.next_cleanup is None
-    ):
+        events = f"kubectl -n {namespace} events --for {names.KIND}/{name}"
+        yield Remedy("ListEvents", "see in its events how its Machine was lost", events)
+    # A quiet plan lacks its inputs.
+    only_waits = not (plan.quiet or plan.settled or plan.steps) and plan.next_cleanup is None
+    if snapshot.machine is not None and only_waits:
         advice = "look for an error in the conditions and events of its Machine"
         if snapshot.machine.tearing_down:
             advice = "wait for the clean-up; if it hangs, look for an error in the conditions of its Machine"
@@ -211,10 +193,10 @@ def _for_blocked_machine(evaluated: Evaluated) -> Iterator[Remedy]:
             advice = f"{LOST_ADVICE}; to see what Cluster API reports"
         elif snapshot.machine.draining:
             advice = "wait for the Pods on its node, or delete them to get the server back now; to see which they are"
-        yield Remedy("DescribeMachine", advice, show)
+        yield Remedy("DescribeMachine", advice, f"kubectl -n {namespace} describe {MACHINES} {name}")
 
 
-def _for_stalled_provider(evaluated: Evaluated) -> Iterator[Remedy]:
+def _for_stalled_provider(evaluated: Evaluated, health: Health) -> Iterator[Remedy]:
     """Yield remedies for the bootstrap or infrastructure object on which provisioning or deletion is stuck."""
     plan = evaluated.plan
     head = evaluated.snapshot.head
@@ -223,7 +205,7 @@ def _for_stalled_provider(evaluated: Evaluated) -> Iterator[Remedy]:
         return
     describe = f"kubectl -n {head.namespace} describe {child.resource.qualified} {head.name}"
     repairs = {repair.command: repair.advice for repair in plan.repairs}
-    if plan.reason == Reason.DELETION_STALLED and _is_unreachable(evaluated):
+    if plan.reason == Reason.DELETION_STALLED and whereabouts(evaluated.shown, health) is Whereabouts.UNREACHABLE:
         # Nothing is wrong with the provider's object.
         repairs.pop(f"kubectl -n {head.namespace} edit {child.resource.qualified} {head.name}", None)
     repairs.setdefault(describe, f"see what the provider of {child} reports")
@@ -275,7 +257,7 @@ def _last_join_error(evaluated: Evaluated) -> JoinError | None:
 def _for_failed_join(evaluated: Evaluated) -> Iterator[Remedy]:
     """Yield the remedy for the join error of the last window, if it has a command that still works."""
     if _awaits_repair(evaluated) and (error := _last_join_error(evaluated)) is not None and error.command:
-        yield Remedy("RepairChild", error.advice, error.command)
+        yield Remedy("RepairChild", error.advice, error.command, always_shown=True)
 
 
 def _for_missed_start(evaluated: Evaluated) -> Iterator[Remedy]:
@@ -381,10 +363,12 @@ def _for_inactive_controller(evaluated: Evaluated) -> Iterator[Remedy]:
             "CheckControllerRight",
             "check that the controller may read the schedule",
             f"kubectl auth can-i list {resource} -n {snapshot.head.namespace} --as={_SERVICE_ACCOUNT}",
+            solves=(Code.NO_VERDICT, Code.AT_RISK),
         )
     waits = bool(evaluated.plan.steps) and not evaluated.remembered
     if not stored.phase or waits:
-        yield Remedy("CheckManager", "if the manager does not act within seconds, see whether it runs", _SEE_MANAGER)
+        advice = "if the manager does not act within seconds, see whether it runs"
+        yield Remedy("CheckManager", advice, SEE_MANAGER, optional=True)
 
 
 def _resource(evaluated: Evaluated, group_kind: GroupKind) -> str:

@@ -2,9 +2,8 @@
 
 from __future__ import annotations
 
-from collections import Counter
-from contextlib import suppress
-from dataclasses import asdict, dataclass, field
+from collections.abc import Iterator
+from dataclasses import dataclass
 from datetime import datetime
 from typing import Any, NamedTuple
 
@@ -18,9 +17,11 @@ from fivespot.runtime import ApiError, ConfigError
 from fivespot.runtime.objects import rfc3339
 from fivespot.views.explanation.verdict import Remedy, Settled
 from fivespot.views.plain_words import plain
-from fivespot.views.reader import ClusterReader, schedule_state, set_of
+from fivespot.views.reader import ClusterReader, ScheduleState, schedule_state, set_of
 from fivespot.views.shown_problems import problem_line, shown_problems
-from fivespot.views.summaries import LendingSummary, health_json, summarize_machine, worst_first
+from fivespot.views.siblings import Siblings
+from fivespot.views.state_words import counted
+from fivespot.views.summaries import LendingSummary, ScheduleSummary, health_json, summarize_machine
 from fivespot.views.urgency import Urgency
 from fivespot.views.wording import count, natural, sentence, stable_word
 
@@ -44,7 +45,6 @@ class ReportedExplanation:
     :param causes: what is wrong with the hosts of a set, the worst first.
     :param other_schedules: the hosts of a set that do not follow its template's schedule, grouped by schedule.
     :param whose: by name, the owners and the address of each host that its owner may lack.
-    :param places: how many hosts of a set are lent, back and so on, beginning with those that concern an owner.
     """
 
     subject: LendingSummary
@@ -55,7 +55,6 @@ class ReportedExplanation:
     other_schedules: dict[str, list[str]]
     whose: dict[str, str]
     schedule_warning: str = ""
-    places: dict[str, int] = field(default_factory=dict)
 
     @property
     def settled(self) -> Settled:
@@ -67,12 +66,11 @@ class ReportedExplanation:
         subject = self.subject
         if not subject.health.current:
             return f"No controller has reported on the current spec of {subject.path}."
-        if not self.places:
+        if not subject.member_words:
             return f"{subject.path} is {subject.place}. {sentence(subject.headline)}"
-        parts = [f"{number} {place}" for place, number in self.places.items()]
         problems = (sentence(problem_line(each)) for each in subject.own_problems())
-        hosts = count(sum(self.places.values()), "host")
-        return " ".join([f"{subject.path} has {hosts}: {', '.join(parts)}.", *problems])
+        hosts = count(len(subject.member_words), "host")
+        return " ".join([f"{subject.path} has {hosts}: {counted(subject.member_words)}.", *problems])
 
     def to_json(self) -> dict[str, Any]:
         """Convert the explanation to plain values. Later versions may add fields and do not rename any."""
@@ -97,7 +95,7 @@ class ReportedExplanation:
             ],
             "trouble": [note._asdict() for note in status.host_notes],
             "causes": [{"reason": each.reason, "message": each.message, "hosts": each.hosts} for each in self.causes],
-            "remedies": [asdict(remedy) for remedy in self.remedies],
+            "remedies": [remedy.to_json() for remedy in self.remedies],
         }
 
 
@@ -105,45 +103,39 @@ async def explain_reported(reader: ClusterReader, subject: LendingSummary, now: 
     """Read the object's schedule and members, and explain the object."""
     state = await schedule_state(reader, subject.schedule)
     has_members = subject.kind.children is Children.MEMBERS
-    members = await _read_members(reader, subject, now) if has_members else []
+    members = await _read_members(reader, subject, state.summary, now) if has_members else []
     subject = subject.at(now, state.summary).with_members(members)
-    health, target, (namespace, name) = subject.health, subject.status.target, subject.key
-    fine = health.as_wanted and health.first_problem is None
     causes = _causes(subject)
-    remedies, missed = [], health.problem(Code.OUT_OF_DATE)
-    overdue = missed is not None and missed.reason == OutOfDateReason.SCHEDULE
-    if not health.current or (missed is not None and not overdue):
-        advice = "see whether the fleet Deployment runs and serves the namespace"
-        remedies.append(Remedy("CheckManager", advice, "fivespot doctor"))
-    if state.undecided or overdue:
-        advice = f"see why the schedule {'has not changed' if overdue else 'gives no verdict'}"
-        remedies.append(Remedy("ExplainSchedule", advice, f"fivespot why {subject.schedule}"))
-    if target is not None and not fine:
-        command = f"kubectl -n {namespace} describe {target.kind.lower()}/{target.name}"
-        remedies.append(Remedy("DescribeTarget", "look at the target", command))
-    if causes and causes[0].reason != Reason.MEMBER_REFUSED:
-        remedies.append(
-            Remedy(
-                "ExplainMachine",
-                f"see what to do about {causes[0].hosts[0]}",
-                f"fivespot why {namespace}/{causes[0].hosts[0]}",
-            )
-        )
-    if has_members and not fine:
-        command = f"fivespot why -n {namespace} -l {names.LABEL_SET}={name}"
-        remedies.append(Remedy("ExplainMembers", "see all hosts", command))
+    remedies = tuple(_remedies(subject, state, causes))
     other_schedules = _hosts_by_own_schedule(subject, members)
-    whose = {
-        member.name: member.whose
-        for member in subject.unhealthy_members
-        if member.whose and member.urgency.concerns_owner
-    }
+    concerned = (member for member in subject.unhealthy_members if member.urgency.concerns_owner)
+    whose = {member.name: member.whose for member in concerned if member.whose}
     warning = state.summary.warning_for_machines if state.summary else ""
     warning = warning and f"{subject.schedule.label}: {warning}"
-    places = dict(Counter(member.state_word for member in worst_first(members)))
-    return ReportedExplanation(
-        subject, now, state.word, tuple(causes), tuple(remedies), other_schedules, whose, warning, places
-    )
+    return ReportedExplanation(subject, now, state.word, tuple(causes), remedies, other_schedules, whose, warning)
+
+
+def _remedies(subject: LendingSummary, schedule: ScheduleState, causes: list[SharedCause]) -> Iterator[Remedy]:
+    health, target, (namespace, name) = subject.health, subject.status.target, subject.key
+    missed = health.problem(Code.OUT_OF_DATE)
+    schedule_is_overdue = missed is not None and missed.reason == OutOfDateReason.SCHEDULE
+    is_ignored = not health.current or (missed is not None and not schedule_is_overdue)
+    is_fine = health.as_wanted and health.first_problem is None
+    if is_ignored:
+        yield Remedy(
+            "CheckManager", "see whether the fleet Deployment runs and serves the namespace", "fivespot doctor"
+        )
+    if schedule.undecided or schedule_is_overdue:
+        advice = f"see why the schedule {'has not changed' if schedule_is_overdue else 'gives no verdict'}"
+        yield Remedy("ExplainSchedule", advice, f"fivespot why {subject.schedule}")
+    if target is not None and not is_fine:
+        command = f"kubectl -n {namespace} describe {target.kind.lower()}/{target.name}"
+        yield Remedy("DescribeTarget", "look at the target", command)
+    if causes and causes[0].reason != Reason.MEMBER_REFUSED:
+        host = causes[0].hosts[0]
+        yield Remedy("ExplainMachine", f"see what to do about {host}", f"fivespot why {namespace}/{host}")
+    if subject.kind.children is Children.MEMBERS and not is_fine:
+        yield Remedy("ExplainMembers", "see all hosts", f"fivespot why -n {namespace} -l {names.LABEL_SET}={name}")
 
 
 def _hosts_by_own_schedule(subject: LendingSummary, members: list[LendingSummary]) -> dict[str, list[str]]:
@@ -154,12 +146,18 @@ def _hosts_by_own_schedule(subject: LendingSummary, members: list[LendingSummary
     return hosts
 
 
-async def _read_members(reader: ClusterReader, subject: LendingSummary, now: datetime) -> list[LendingSummary]:
+async def _read_members(
+    reader: ClusterReader, subject: LendingSummary, schedule: ScheduleSummary | None, now: datetime
+) -> list[LendingSummary]:
     """Return the members of a set; none if the user may not list them."""
-    with suppress(ApiError, ConfigError):
+    try:
         machines = await reader.machines(subject.key.namespace)
-        return [summarize_machine(obj).at(now, None) for obj in machines if set_of(obj) == subject.key]
-    return []
+    except (ApiError, ConfigError):
+        return []
+    siblings, leaders = Siblings(reader, machines), await reader.leaders(now)
+    members = [(summarize_machine(obj), obj) for obj in machines if set_of(obj) == subject.key]
+    schedules = {subject.schedule: schedule}
+    return [await siblings.complete(each, obj, now, schedules.get(each.schedule), leaders) for each, obj in members]
 
 
 def _causes(subject: LendingSummary) -> list[SharedCause]:

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from contextlib import suppress
-from dataclasses import asdict, dataclass
+from dataclasses import dataclass
 from datetime import datetime
 from typing import Any
 
@@ -68,7 +68,7 @@ class ScheduleExplanation:
             ],
             "machines": _users(self.machines) if self.machines is not None else None,
             "usedBy": _users(self.others),
-            "remedies": [asdict(remedy) for remedy in self.remedies],
+            "remedies": [remedy.to_json() for remedy in self.remedies],
         }
 
 
@@ -87,7 +87,8 @@ async def explain_schedule(
     with suppress(ApiError):
         found, _ = await optional_lendings(reader, obj.head.namespace)
         others = tuple(each for kind, other in found if (each := summarize(kind, other)).schedule == schedule.id)
-    machines = machines and tuple(each.at(now, schedule) for each in machines)
+    leaders = await reader.leaders(now)
+    machines = machines and tuple(each.at(now, schedule, leaders) for each in machines)
     others = tuple(each.at(now, schedule) for each in others)
     remedies = [
         Remedy("ExplainSchedule", f"see why {source.label} gives no verdict", f"fivespot why {source}")

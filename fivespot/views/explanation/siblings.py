@@ -4,25 +4,25 @@ from __future__ import annotations
 
 from dataclasses import replace
 
+from fivespot.lending.problems import Code
 from fivespot.runtime import Object
 from fivespot.views.explanation.explain import Explanation
 from fivespot.views.explanation.verdict import Remedy, Settled
-from fivespot.views.sibling_handbacks import SiblingHandbacks
+from fivespot.views.siblings import Siblings
+from fivespot.views.whereabouts import Whereabouts
 
 
-async def with_sibling_handback(
-    explanation: Explanation, machine: Object, sibling_handbacks: SiblingHandbacks
-) -> Explanation:
+async def with_sibling_handback(explanation: Explanation, machine: Object, siblings: Siblings) -> Explanation:
     """Return the explanation with an unconfirmed hand-back of its server that a sibling reports."""
-    if (unconfirmed := await sibling_handbacks.of(machine, explanation.health)) is None:
+    if (unconfirmed := await siblings.handback(machine, explanation.health)) is None:
         return explanation
-    remedy = Remedy(
-        "ExplainMachine", "see how to check and confirm its server", f"fivespot why {unconfirmed.reported_by}"
-    )
+    command = f"fivespot why {unconfirmed.reported_by}"
+    remedy = Remedy("ExplainMachine", "see how to check and confirm its server", command, solves=(Code.NOT_CONFIRMED,))
     seemed_fine = explanation.settled is Settled.AS_WANTED
     return replace(
         explanation,
         settled=Settled.NOT_AS_WANTED if seemed_fine else explanation.settled,
         health=explanation.health.with_problem(unconfirmed.problem),
+        circumstances=replace(explanation.circumstances, word=Whereabouts.NOT_CONFIRMED),
         remedies=(remedy, *explanation.remedies),
     )

@@ -2,11 +2,13 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass
+from collections.abc import Iterable, Iterator
+from dataclasses import dataclass, replace
 from enum import StrEnum
 from typing import Final
 
 from fivespot.lending.health import Health
+from fivespot.lending.problems import Code
 from fivespot.runtime import Head
 from fivespot.views.wording import sentence, spec_source
 
@@ -33,16 +35,30 @@ class Remedy:
     """What to do about a problem, and a command that does it or shows more.
 
     :param code: a stable name for scripts; the wording of ``problem`` may change.
+    :param solves: the problems for which it is the thing to do.
+    :param optional: nobody has to do it while the machine has no problem.
+    :param always_shown: it is shown even if another remedy is the thing to do.
     """
 
     code: str
     problem: str
     command: str
+    solves: tuple[Code, ...] = ()
+    optional: bool = False
+    always_shown: bool = False
+
+    def to_json(self) -> dict[str, str]:
+        return {"code": self.code, "problem": self.problem, "command": self.command}
 
     @property
     def advice(self) -> str:
         """The sentence that introduces the command."""
         return sentence(self.problem).removesuffix(".") + ":"
+
+
+def solving(remedies: Iterable[Remedy], *codes: Code) -> Iterator[Remedy]:
+    """Yield the remedies as those for some problems."""
+    return (replace(remedy, solves=codes) for remedy in remedies)
 
 
 def edit_remedy(code: str, problem: str, namespace: str, target: str) -> Remedy:

@@ -264,7 +264,7 @@ node-returned:
   ui: draining Late
 edit-unseen:
   status: Active Ready=True MachineReady
-  why: exit=0 AsWanted ScheduleActive
+  why: exit=1 NotAsWanted ScheduleActive
   tree: Active not-ok
   doctor: exit=1 error:MachineIgnored
   top: changing

@@ -66,7 +66,7 @@ def test_the_statuses_cover_every_kind_state_and_problem(seen):
     healths = [branch["health"] for _, branch, _, _ in seen.values()]
     assert {kind for kind, _ in seen} == set(LENDABLE.values())
     assert {health["state"] for health in healths} == set(State)
-    assert {each["code"] for health in healths for each in health["problems"]} == set(Code) - {Code.OUT_OF_DATE}
+    assert {each["code"] for health in healths for each in health["problems"]} == set(Code) - {Code.OUT_OF_DATE, Code.BLOCKED}
 
 
 @pytest.mark.contract("B4.10")

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Mapping
 from contextlib import suppress
-from datetime import datetime, timedelta
+from datetime import datetime
 from typing import Any, TypedDict
 
 import msgspec
@@ -246,12 +246,6 @@ def read_stored_status(body: Mapping[str, Any]) -> StoredStatus:
         handback_close=read_instant(status["handbackClose"]) if "handbackClose" in status else None,
         handback_start=read_instant(status["handbackStart"]) if "handbackStart" in status else None,
     )
-
-
-def read_shortest_grace(status: Mapping[str, Any]) -> timedelta:
-    """Return the shortest grace that the manager reported, for previews of what it will do."""
-    seconds = status.get("shortestGraceSeconds")
-    return timedelta(seconds=seconds if type(seconds) is int and 0 < seconds < 2**31 else 0)
 
 
 def read_stored_children(body: Mapping[str, Any]) -> StoredStatus:

@@ -66,6 +66,7 @@ def test_the_answer_has_the_events_of_the_new_booking_only(rig, other, proviso):
 
 def test_a_booking_within_another_has_no_drain_and_not_that_ones_warning(rig):
     start, end = later(rig, 120), later(rig, 150)
+    rig.of(rig.system.family.machine).edit(deleteAfterSeconds=600)
     assert "warning" in rig.json(f"reclaim web --from {later(rig, 1)} --for 9h")[0]
     [result] = rig.json(f"reclaim web --from {start} --until {end}")
     assert [each["at"] for each in result["next"]] == [None, start, end]

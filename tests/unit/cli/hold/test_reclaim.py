@@ -165,6 +165,7 @@ def test_ending_the_reclaims_of_a_group_leaves_a_machine_that_was_taken_out_for_
 )
 def test_it_warns_of_an_end_that_grace_and_drain_may_use_up(rig: Rig, terms: str, warned: bool) -> None:
     rig.edit(gracefulShutdownTimeout="15m", nodeDrainTimeout="1h")
+    rig.of(rig.system.family.machine).edit(deleteAfterSeconds=600)
     [result] = rig.json(f"reclaim web {terms} --dry-run")
     assert ("warning" in result) is warned
     assert ("warning" in rig.run(f"reclaim web {terms}").output) is warned
@@ -252,7 +253,7 @@ def test_under_an_idle_name_it_tells_of_the_machine_that_has_the_server(rig: Rig
     drain = rig.named("busy").status["nextCleanup"]
     assert [each["at"] for each in result["next"]] == [None, drain, result["reclaim"]["until"]]
     rig.wait(300)
-    assert "the machine is down" in rig.run("reclaim idle --for 3h").output
+    assert "is back with its owner" in rig.run("reclaim idle --for 3h").output
 
 
 @pytest.mark.contract("B15.3")

@@ -5,7 +5,6 @@ import re
 
 import pytest
 
-from fivespot.views.plain_words import root_cause
 from fivespot.views.wording import sentence
 from support.page import page_rows
 
@@ -129,19 +128,6 @@ def test_a_namespace_without_machines_is_named_and_not_called_fine(lab):
     done = lab.rig.run("why --all -n nowhere")
     assert (done.exit_code, done.stdout, "nowhere" in done.stderr) == (0, "", True)
     assert json.loads(lab.rig.run("why --all -n nowhere -o json").stdout) == []
-
-
-@pytest.mark.parametrize(
-    ("message", "cause"),
-    [
-        ("A/a is not Ready (False)", "A/a is not Ready"),
-        ("A/a is not Ready (False): InvalidSpec: spec.x: too long", "A/a is not Ready: spec.x: too long"),
-        ("A/a is not Ready (False): BaseUnresolved: B/b is not Ready: no data", "B/b is not Ready: no data"),
-        ("A/a is not Ready: B/b is not Ready: ProviderNotFound: C/c does not exist", "C/c does not exist"),
-    ],
-)
-def test_of_schedules_that_fail_through_each_other_the_last_is_named(message, cause):
-    assert root_cause(message) == cause
 
 
 @pytest.mark.parametrize("name", ["spec.enabled", "lab-1", "kubeadm", "gracefulShutdownTimeout"])

@@ -1,0 +1,211 @@
+"""Names what keeps a machine from following its plan, for all views. Pure.
+
+A status and a forecast say what should happen. That takes a manager, Cluster API and a server that all act.
+:func:`health_at` adds a problem for each that visibly does not, and :func:`blocker_of` names the first. A view
+promises no time, and calls nothing under way, while there is one.
+"""
+
+from __future__ import annotations
+
+from datetime import datetime
+from enum import StrEnum
+from typing import Final, NamedTuple
+
+from fivespot.api import ConditionType, Reason
+from fivespot.contract.late import NODE_LOST, NOT_READY_IN_TIME
+from fivespot.lending.controls import Want
+from fivespot.lending.health import (
+    NOT_KEPT_FROM_OWNER,
+    REPORT_TIMEOUT,
+    Announced,
+    Health,
+    OutOfDateReason,
+    State,
+    with_missed_booking,
+)
+from fivespot.lending.host_status import LentServer
+from fivespot.lending.problems import Code, Problem
+from fivespot.lending.silence import heard_stop_times
+from fivespot.lending.status import Status, text_at
+from fivespot.runtime.objects import rfc3339
+from fivespot.views.leaders import NO_LAPSE, Leaders
+from fivespot.views.orders import Orders
+from fivespot.views.whereabouts import Whereabouts, whereabouts
+
+_SERVER_FAILS: Final = (NODE_LOST, NOT_READY_IN_TIME, Reason.PROVISIONING_STALLED, Reason.DELETION_STALLED)
+_DELETED: Final = (
+    Reason.NODE_DRAINING,
+    Reason.KILL_SWITCH_ACTIVATED,
+    Reason.EMERGENCY_RECLAIM,
+    Reason.MACHINE_DELETING,
+)
+_NO_READY_CONDITION: Final = "MachineNotReady"
+"""The reason of MachineReady while Cluster API has written no status for the Machine."""
+
+
+class Blocker(StrEnum):
+    """Who or what is in the way. Each value is the reason of the problem that tells of it."""
+
+    MANAGER = OutOfDateReason.OWN.value
+    SCHEDULE = OutOfDateReason.SCHEDULE.value
+    """The controller of its schedule. For the shipped kinds that is the manager too."""
+    CLUSTER_API = "ClusterAPIIdle"
+    SERVER = "ServerCutOff"
+    DUPLICATE = "SameInfrastructure"
+
+
+IDLE: Final = (Blocker.MANAGER, Blocker.SCHEDULE, Blocker.CLUSTER_API)
+"""The controllers. Their problems have the code OutOfDate."""
+
+
+class Surroundings(NamedTuple):
+    """What a view knows beyond the ScheduledMachine. Each view gives as much as its user may read.
+
+    :param stale_schedule: the problem of a schedule whose controller has not reported an edit or a change.
+    :param duplicate: the name of another enabled ScheduledMachine with the same server and the same schedule.
+    :param cluster_lost: since when Cluster API cannot reach the workload cluster, by the Machine.
+    """
+
+    leaders: Leaders = NO_LAPSE
+    stale_schedule: Problem | None = None
+    duplicate: str = ""
+    cluster_lost: datetime | None = None
+
+
+NOTHING_KNOWN: Final = Surroundings()
+
+
+def blocker_of(status: Status, health: Health) -> Blocker | None:
+    """Return what blocks a machine first, by the problems that :func:`health_at` and its controller have found."""
+    if _is_late_unreported(status, health):
+        return Blocker.MANAGER
+    if (problem := health.problem(Code.OUT_OF_DATE) or health.problem(Code.BLOCKED)) is not None:
+        return Blocker(problem.reason)
+    fails = any(problem.reason in _SERVER_FAILS for problem in health.problems)
+    return Blocker.SERVER if fails or whereabouts(status, health) is Whereabouts.UNREACHABLE else None
+
+
+def _is_late_unreported(status: Status, health: Health) -> bool:
+    """Whether a deadline has passed without a report, which by itself shows that no manager acts."""
+    reported = status.condition(ConditionType.LATE)
+    return health.late_back and not (reported.is_true and reported.reason not in NOT_KEPT_FROM_OWNER)
+
+
+def guard_stop_times(status: Status, health: Health, blocker: Blocker | None) -> set[datetime | None]:
+    """Return the times of which the guard has one, with None for no time, if nothing else will stop the jobs.
+
+    Otherwise there are none: after a drain the guard is told to stop at once.
+    """
+    server: LentServer | None = health.guard if status.has_machine and health.vacated is None else None
+    is_unreachable = whereabouts(status, health) is Whereabouts.UNREACHABLE
+    if is_unreachable and not (server and server.silent_since):
+        server = status.unconfirmed[-1]
+    no_drain_begins = status.ready and (blocker in IDLE or bool(status.raw.get("pausedByClusterAPI")))
+    if server is None or not (is_unreachable or no_drain_begins):
+        return set()
+    # Cluster API passes a change on to the Node, and it is not known how long it has been idle.
+    may_have_missed_change = blocker is Blocker.CLUSTER_API and server.stop_time_changed is not None
+    return heard_stop_times(server) | ({server.former_stop_time} if may_have_missed_change else set())
+
+
+def health_at(
+    health: Health, status: Status, orders: Orders, schedule: Announced | None, around: Surroundings, now: datetime
+) -> Health:
+    """Add the problems of a ScheduledMachine that only a clock shows, and that no controller can report of itself.
+
+    :param health: that of ``status``, which is as the controller last wrote it.
+    """
+    health = with_missed_booking(health.at(now, schedule), status, orders.own.reclaims, now)
+    stays_back = health.current and health.settled and status.decided_by in (Want.KILLED, Want.DISABLED)
+    if stays_back:
+        return health
+    idle = (
+        _idle_manager(health, status, orders, around.leaders.manager_left, now)
+        or health.problem(Code.OUT_OF_DATE)
+        or (None if health.problem(Code.NO_VERDICT) else around.stale_schedule)
+        or _idle_cluster_api(status, orders, around, now)
+    )
+    has_the_server = health.wanted and status.has_machine
+    duplicate = None if has_the_server else _duplicate(around.duplicate)
+    return health.with_problem(idle).with_problem(_cut_off(health, status) or duplicate)
+
+
+def stale_schedule(name: str, announced: datetime | None, edited: datetime | None, now: datetime) -> Problem | None:
+    """Return the problem of a schedule whose controller is overdue with a report.
+
+    :param edited: the time of an edit that its status does not reflect.
+    """
+    for since, fault in ((announced, "has not changed as announced for"), (edited, "has ignored its edit of")):
+        if since is not None and since < now - REPORT_TIMEOUT:
+            return _idle(Blocker.SCHEDULE, f"schedule {name} {fault} {rfc3339(since)}", since)
+    return None
+
+
+def _idle_manager(
+    health: Health, status: Status, orders: Orders, left: datetime | None, now: datetime
+) -> Problem | None:
+    if left is not None and not _reported_after(status, left):
+        return _idle(Blocker.MANAGER, f"no manager has been running since {rfc3339(left)}", left)
+    if _is_late_unreported(status, health):
+        return None
+    if order := orders.unreported(status, health, now):
+        return _idle(Blocker.MANAGER, f"no manager has acted on {order}", orders.edited)
+    drain = status.handback_start
+    is_put_off = health.late_back or any(map(health.problem, (Code.HELD, Code.NO_VERDICT, Code.AT_RISK)))
+    if drain is not None and drain < now - REPORT_TIMEOUT and health.wanted and status.has_machine and not is_put_off:
+        return _idle(Blocker.MANAGER, f"no manager has begun the drain that was due at {rfc3339(drain)}", drain)
+    return None
+
+
+def _reported_after(status: Status, left: datetime) -> bool:
+    """Whether a manager with another Lease serves the machine."""
+    return any(each.since is not None and each.since > left + REPORT_TIMEOUT for each in status.conditions)
+
+
+def _idle_cluster_api(status: Status, orders: Orders, around: Surroundings, now: datetime) -> Problem | None:
+    if status.raw.get("pausedByClusterAPI"):
+        return None
+    machine, left = status.condition(ConditionType.MACHINE_READY), around.leaders.cluster_api_left
+    if left is not None:
+        # Only Cluster API changes whether a Machine is ready, so a later change shows one with another Lease.
+        acted_since = status.created and machine.since and machine.since > left + REPORT_TIMEOUT
+        if not acted_since:
+            return _idle(Blocker.CLUSTER_API, f"Cluster API has not been running since {rfc3339(left)}", left)
+    if (lost := around.cluster_lost) is not None:
+        message = f"Cluster API has not reached the workload cluster since {rfc3339(lost)}"
+        return _idle(Blocker.CLUSTER_API, message, lost)
+    created = status.created if machine.reason == _NO_READY_CONDITION else None
+    deleted = (orders.drain_start(status) or status.start_requested) if _is_deleted_and_ready(status) else None
+    for since, work in ((deleted, "removal"), (created, "join")):
+        if since is not None and since < now - REPORT_TIMEOUT:
+            message = f"Cluster API has not begun the {work} that was due at {rfc3339(since)}"
+            return _idle(Blocker.CLUSTER_API, message, since)
+    return None
+
+
+def _is_deleted_and_ready(status: Status) -> bool:
+    """From v1beta2 on, Cluster API marks a deleted Machine as not ready before it does anything else."""
+    deleted = status.message_reason in _DELETED
+    return deleted and status.ready and not text_at(status.raw, "machineRef", "apiVersion").endswith("/v1beta1")
+
+
+def _cut_off(health: Health, status: Status) -> Problem | None:
+    """Return the problem of a server that does not answer, unless status says so or its guard is relied on."""
+    host = status.host
+    if host is None or host.silent or not status.has_machine or health.vacated is not None:
+        return None
+    if host.silent_since is not None:
+        message = f"the server has been unreachable since {rfc3339(host.silent_since)}, so no drain can stop its jobs"
+        return Problem(Code.BLOCKED, Blocker.SERVER, message, host.silent_since)
+    if host.unconfirmed_reason == Reason.NODE_NOT_READY and health.state in (State.GRACE, State.DRAINING):
+        return Problem(Code.BLOCKED, Blocker.SERVER, "its node is not ready, so the drain may not stop its jobs")
+    return None
+
+
+def _duplicate(name: str) -> Problem | None:
+    message = f"{name} names the same server and the same schedule, and only one of the two gets the server"
+    return Problem(Code.BLOCKED, Blocker.DUPLICATE, message) if name else None
+
+
+def _idle(blocker: Blocker, message: str, since: datetime | None) -> Problem:
+    return Problem(Code.OUT_OF_DATE, blocker, message, since)

@@ -1,0 +1,45 @@
+"""Remedies for a manager, a Cluster API or a server that does not act, and for a duplicate. Pure."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from typing import Final
+
+from fivespot.api import names
+from fivespot.contract.guard import TAKE_BACK_COMMAND
+from fivespot.lending.health import Health
+from fivespot.lending.join_errors import LOST_ADVICE
+from fivespot.lending.problems import Code
+from fivespot.views.blockers import Blocker
+from fivespot.views.explanation.judge import Evaluated
+from fivespot.views.explanation.verdict import MACHINES, Remedy, edit_spec
+from fivespot.views.leaders import CLUSTER_API_LEASE
+from fivespot.views.whereabouts import Whereabouts, whereabouts
+
+SEE_MANAGER: Final = f"kubectl -n {names.SYSTEM_NAMESPACE} get deployments,pods,leases"
+
+
+def blocker_remedies(evaluated: Evaluated, health: Health, blocker: Blocker | None) -> Iterator[Remedy]:
+    """Yield the remedy for what blocks a machine, and the way to get its server back meanwhile."""
+    head, status = evaluated.snapshot.head, evaluated.shown
+    if blocker is Blocker.MANAGER:
+        yield Remedy("CheckManager", "find out why no manager acts, and start one", SEE_MANAGER)
+    elif blocker is Blocker.CLUSTER_API and evaluated.surroundings.cluster_lost is not None:
+        advice = "find out why Cluster API cannot log in to the workload cluster, whose certificate may have expired"
+        yield Remedy("CheckCluster", advice, f"fivespot doctor -n {head.namespace} --check clusters")
+    elif blocker is Blocker.CLUSTER_API:
+        command = f"kubectl -n {CLUSTER_API_LEASE.namespace} get deployments,pods,leases"
+        yield Remedy("CheckClusterAPI", "find out why Cluster API does not act, and start it", command)
+    elif blocker is Blocker.DUPLICATE:
+        yield edit_spec("EditSpec", "if one of the two is a mistake, correct its address and hostID or remove it", head)
+    elif whereabouts(status, health) is Whereabouts.UNREACHABLE:
+        advice = "check its power and network; to see what its guard has done, run on the server"
+        yield Remedy("CheckServer", advice, "fivespot-host status")
+    elif blocker is Blocker.SERVER and health.problem(Code.BLOCKED):
+        command = f"kubectl -n {head.namespace} describe {MACHINES} {head.name}"
+        yield Remedy("DescribeMachine", f"{LOST_ADVICE}; to see what Cluster API reports", command)
+    is_asked_back = evaluated.plan.want.down and status.has_machine and not health.back
+    stays_lent = blocker in (Blocker.MANAGER, Blocker.CLUSTER_API) or bool(health.problem(Code.BLOCKED))
+    if is_asked_back and stays_lent and health.guard is not None and blocker is not Blocker.DUPLICATE:
+        advice = "to get the server back now, which not even the kill switch can, run on the server"
+        yield Remedy("TakeBack", advice, TAKE_BACK_COMMAND, always_shown=True)

@@ -1,0 +1,61 @@
+"""Tells from their Leases whether the manager and Cluster API have stopped.
+
+Only the Leases of the default installations are read. One that is missing or may not be read says nothing.
+"""
+
+from __future__ import annotations
+
+import asyncio
+from datetime import datetime, timedelta
+from typing import Final, NamedTuple
+
+from fivespot.api import names
+from fivespot.lending.health import REPORT_TIMEOUT
+from fivespot.lending.status import read_instant, value_at
+from fivespot.runtime import Client, FivespotError, Key, Object
+from fivespot.runtime.resources import LEASES
+from fivespot.views.orders import last_edit
+
+MANAGER_LEASE: Final = Key(names.SYSTEM_NAMESPACE, names.LEADER_LEASE)
+CLUSTER_API_LEASE: Final = Key("capi-system", "controller-leader-election-capi")
+_LONGEST_LEASE: Final = 3600
+
+
+class Leaders(NamedTuple):
+    """For each Lease that has lapsed, its last renewal."""
+
+    manager_left: datetime | None = None
+    cluster_api_left: datetime | None = None
+
+
+NO_LAPSE: Final = Leaders()
+
+
+async def read_leases(client: Client) -> list[Object | None]:
+    """Read both Leases at once, for :func:`lapsed`."""
+    return await asyncio.gather(*(_read(client, key) for key in (MANAGER_LEASE, CLUSTER_API_LEASE)))
+
+
+def lapsed(leases: list[Object | None], now: datetime) -> Leaders:
+    """Judge the Leases by the API server's clock."""
+    return Leaders(*(None if lease is None else _lapsed_since(lease, now) for lease in leases))
+
+
+async def _read(client: Client, key: Key) -> Object | None:
+    try:
+        return await client.get(LEASES, key)
+    except FivespotError:
+        return None
+
+
+def _lapsed_since(lease: Object, now: datetime) -> datetime | None:
+    body = lease.decode(truncate=True)
+    by_holder = read_instant(value_at(body, "spec", "renewTime"))
+    if by_holder is None:
+        return None
+    # The holder's clock may be slow. The API server dates each write by its own.
+    renewed = max(by_holder, last_edit(lease.head, body) or by_holder).replace(microsecond=0)
+    seconds = value_at(body, "spec", "leaseDurationSeconds")
+    duration = timedelta(seconds=min(seconds, _LONGEST_LEASE) if isinstance(seconds, int) and seconds > 0 else 0)
+    # A standby takes over only after the duration.
+    return renewed if now - renewed > max(2 * duration, REPORT_TIMEOUT) else None

@@ -1,0 +1,63 @@
+"""When a server goes back to its owner, for ``why``, ``reclaim`` and the web page. Pure.
+
+The times of a Machine that runs are those of its forecast, which ``timeline`` draws too.
+"""
+
+from __future__ import annotations
+
+from datetime import datetime, timedelta
+from typing import Final, NamedTuple
+
+from fivespot.contract.reclaim import EMERGENCY_DRAIN
+from fivespot.forecast.lending import MachineForecast, Shutdown
+from fivespot.forecast.situation import Situation
+from fivespot.lending.control_inputs import evaluate_controls
+from fivespot.lending.controls import Drain, Want
+from fivespot.lending.status import Status
+from fivespot.views.orders import Orders
+
+_FOR_DEADLINE: Final = (Want.INACTIVE, Want.HANDING_BACK, Want.BOOKED)
+
+
+class Return(NamedTuple):
+    """The end of a lending.
+
+    :param drain: when the Machine is or was deleted.
+    :param back: the deadline if that is ``promised``, and otherwise the end of the longest drain.
+    """
+
+    drain: datetime
+    back: datetime
+    promised: bool
+
+
+def return_of(shutdown: Shutdown, situation: Situation) -> Return:
+    """Complete a shutdown that has no deadline with the longest drain that it gets."""
+    if shutdown.gone is not None:
+        return Return(shutdown.drain, shutdown.gone, promised=True)
+    lengths = {Drain.NONE: timedelta(), Drain.BRIEF: min(EMERGENCY_DRAIN, situation.terms.drain)}
+    drain = evaluate_controls(shutdown.drain, situation.own, situation.external).drain
+    return Return(shutdown.drain, shutdown.drain + lengths.get(drain, situation.terms.drain), promised=False)
+
+
+def planned_return(forecast: MachineForecast, situation: Situation) -> Return | None:
+    """Return the end of the lending that is under way or begins now; None if there is none, or it has no known end."""
+    present = [each for each in forecast.lendings if each.start is None and not each.too_short]
+    shutdown = present[-1].shutdown if present else None
+    return None if shutdown is None else return_of(shutdown, situation)
+
+
+def return_under_way(status: Status, situation: Situation, now: datetime) -> Return | None:
+    """Return the end of a lending whose Machine is deleted; None if status does not date its shutdown."""
+    drain = Orders(situation.own, situation.terms).drain_start(status)
+    if drain is None:
+        return None
+    drain, deadline = min(drain, now), status.handback_deadline
+    if deadline is None or status.decided_by == Want.ACTIVE:
+        return return_of(Shutdown(drain, drain, None), situation)
+    if drain > situation.terms.last_timely_start(deadline):
+        # The drain gets its shortest time, although that misses the deadline.
+        return Return(drain, situation.terms.drain_end(deadline, drain), promised=False)
+    # A deadline that is still far away says nothing about a shutdown for another cause, such as a reclaim.
+    applies = status.decided_by in _FOR_DEADLINE or situation.terms.latest_drain_start(deadline) <= drain
+    return return_of(Shutdown(drain, drain, deadline if applies else None), situation)
