@@ -134,12 +134,12 @@ def _changes(machine: Object, viewer: Viewer, action: _Action, now: datetime) ->
     named = {each.name: each for each in read_reclaims(stored) if each.name}
     ended = [each for each in named.values() if each.name in action.end or each.name in action.until]
     if other := next((each for each in ended if not each.is_by(viewer.user)), None):
-        raise Denied(403, f"{other.by or 'somebody else'} has made this reservation, so you cannot undo or change it")
+        raise Denied(403, f"{other.by or 'somebody else'} has made this booking, so you cannot undo or change it")
     changes = drop_expired(stored, now, by=viewer.user) | drop_reclaims(ended)
     for name, seconds in action.until.items():
         before = named.get(name)
         if before is None or before.expired(now):
-            raise Denied(409, "this reservation has ended meanwhile; make a new one")
+            raise Denied(409, "this booking has ended meanwhile; make a new one")
         # A reclaim's name follows from its times. All else stays, also a past start, from which lateness counts.
         renewed = new_reclaim(viewer.user, now, start=before.start, until=datetime.fromtimestamp(seconds, UTC))
         changed = replace(before, name=renewed.name, until=renewed.until)

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
 from dataclasses import replace
 from typing import Any, Final
 
@@ -10,17 +9,19 @@ import msgspec
 
 from fivespot.api import names
 from fivespot.controllers.scheduledmachine import Answers, Snapshot
-from fivespot.runtime import Cache, Client, FivespotError, Informer, Key, Object, Projection, Selector
+from fivespot.lending.status import mapping_at
+from fivespot.runtime import Cache, Client, FivespotError, Informer, Object, Projection, Selector
 from fivespot.runtime.objects import rfc3339
 from fivespot.runtime.telemetry.events import EVENTS
-from fivespot.ui.rows import seconds, text
+from fivespot.ui.rows import Context, seconds, text
 from fivespot.views.explanation.brief import brief
 from fivespot.views.explanation.document import to_json
 from fivespot.views.explanation.explain import Explanation, explain
-from fivespot.views.explanation.judge import judge_object
+from fivespot.views.explanation.judge import Evaluated, judge_object
 from fivespot.views.wording import sentence
 
 from .cached_inputs import CachedInputs
+from .sources import Sources
 
 _LISTED_EVENTS: Final = 20
 _REFRESH: Final = 1.0
@@ -49,10 +50,8 @@ _EVENT: Final = Projection("event", _keep_event, frozenset())
 class MachineDetail:
     """Follows one machine for one stream. It watches that machine's events until it is closed."""
 
-    def __init__(
-        self, cache: Cache, client: Client, inputs: CachedInputs, find_machine: Callable[[Key], Object | None]
-    ) -> None:
-        self._find_machine = find_machine
+    def __init__(self, cache: Cache, client: Client, inputs: CachedInputs, sources: Sources) -> None:
+        self._sources = sources
         self._cache = cache
         self._client = client
         self._inputs = inputs
@@ -100,8 +99,9 @@ class MachineDetail:
         if not found.unanswered:
             self._due = clock.monotonic() + _REFRESH
         if found.holder_key is not None:
-            found = replace(found, holder=self._find_machine(found.holder_key))
-        explanation = explain(found)
+            found = replace(found, holder=self._sources.machines.get(found.holder_key))
+        context = self._sources.lendings.context_of(obj.key)
+        explanation = explain(_in_context(found, context))
         why = to_json(explanation)
         del why["at"]
         return {"why": why, "brief": _brief(explanation), "tree": _tree(found.snapshot)}
@@ -116,13 +116,23 @@ class MachineDetail:
         return sorted((event.decode() for event in latest), key=lambda event: -event["at"]), ""
 
 
+def _in_context(found: Evaluated, context: Context) -> Evaluated:
+    """Give an evaluation what its row was judged by."""
+    metadata = dict(mapping_at(found.body, "metadata"))
+    if context.edited is not None:
+        # Caches drop the managedFields, from which the explanation dates an order.
+        metadata["managedFields"] = [{"time": rfc3339(context.edited)}]
+    return replace(found, around=context.around, body={**found.body, "metadata": metadata})
+
+
 def _brief(explanation: Explanation) -> dict[str, Any]:
     short = brief(explanation)
     return {
-        "where": short.where,
+        "where": short.opening.where,
         "cause": short.cause,
         "toDo": short.to_do,
-        "command": short.remedy and short.remedy.command,
+        "command": short.remedies[0].command if short.remedies else None,
+        "further": [{"advice": each.advice, "command": each.command} for each in short.remedies[1:]],
         "also": [*(sentence(each.message) for each in explanation.schedule_warnings), *short.also],
         "next": [{"at": each.at and rfc3339(each.at), "what": sentence(each.what)} for each in short.next],
     }

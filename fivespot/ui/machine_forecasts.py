@@ -20,7 +20,9 @@ from fivespot.lending.server_view import ServerBinding, Servers
 from fivespot.runtime import Clock
 from fivespot.runtime.objects import replace
 from fivespot.ui.rows import MachineRow, RowOutlook, ScheduleRow, forecast_row, lending_id
-from fivespot.ui.rows.model import stamp
+from fivespot.views.blockers import Blocker
+from fivespot.views.siblings import sibling_handback
+from fivespot.views.whereabouts import Whereabouts
 
 from .feed import Feed, Scope
 from .outlook import outlook_id
@@ -83,6 +85,13 @@ class MachineForecasts:
         self._forget_binding(row_id)
         self._leave_group(row_id)
 
+    def siblings_of(self, row_id: str) -> list[str]:
+        """Return the ids of the other machines that name the server of a machine."""
+        binding = self._bindings.get(row_id)
+        return (
+            [] if binding is None else [lending_id(MACHINES, each.key) for each in self._servers.of(binding).siblings]
+        )
+
     async def refresh(self) -> None:
         """Compute the forecasts that are missing or out of date, as far as the budget of one update allows."""
         self._follow_siblings()
@@ -105,7 +114,9 @@ class MachineForecasts:
             self._leave_group(row.id)
             self._group_of[row.id] = group
             group.machines += 1
-        return replace(row, forecast=group.row_id)
+        # A duplicate only keeps a lending from beginning. It does not keep one from ending.
+        ends_as_planned = row.blocker == Blocker.DUPLICATE and situation.running
+        return replace(row, forecast=group.row_id if not row.blocker or ends_as_planned else "")
 
     def _leave_group(self, row_id: str) -> None:
         group = self._group_of.pop(row_id, None)
@@ -126,14 +137,11 @@ class MachineForecasts:
         if (binding := self._bindings.get(row.id)) is None:
             return row
         server = self._servers.of(binding)
-        siblings = tuple(lending_id(MACHINES, each.key) for each in server.siblings) if row.owners else ()
-        handbacks = [reported.handback for reported in server.unconfirmed_handbacks()]
-        silent_since = (
-            handbacks[-1].silent_since if handbacks and all(handback.silent for handback in handbacks) else None
-        )
-        return replace(
-            row, siblings=siblings, unconfirmed=bool(handbacks), unconfirmed_silent_since=stamp(silent_since)
-        )
+        siblings = tuple(self.siblings_of(row.id)) if row.owners else ()
+        if row.back and row.word in (Whereabouts.BACK, Whereabouts.NOT_CONFIRMED):
+            doubted = sibling_handback(self._servers, binding) is not None
+            row = replace(row, word=(Whereabouts.NOT_CONFIRMED if doubted else Whereabouts.BACK).value)
+        return replace(row, siblings=siblings, unconfirmed=any(server.unconfirmed_handbacks()))
 
     def _forget_binding(self, row_id: str) -> None:
         if (binding := self._bindings.pop(row_id, None)) is not None:

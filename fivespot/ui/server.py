@@ -6,6 +6,7 @@ import asyncio
 import os
 from collections import Counter
 from collections.abc import Awaitable, Callable
+from datetime import datetime
 from functools import partial
 from typing import Any, Final
 
@@ -26,6 +27,7 @@ from .definitions import Definitions
 from .detail import MachineDetail
 from .feed import Feed
 from .forecaster import Forecaster
+from .leases import read_leaders
 from .sources import Sources
 from .stream import Send, ViewerStream
 from .viewers import Denied, Viewers
@@ -45,6 +47,8 @@ class UiSettings(msgspec.Struct, frozen=True, kw_only=True):
     :param providers: schedule providers in addition to the shipped ones, for forecasts.
     :param capi_version: the version of Machines that the controller is configured to use, if any.
     :param discover: the client may not watch CustomResourceDefinitions.
+    :param read_leases: the client has a user's rights, which may cover the Leases of the manager and Cluster API.
+    :param server_now: reads the API server's clock, to confirm that a Lease has lapsed.
     :param speed: the most seconds that pass on the loop's clock in a real one.
     :param tick: waits between two updates of a stream, for about a quarter of a real second.
     :param metrics: gets the duration of each request.
@@ -60,6 +64,8 @@ class UiSettings(msgspec.Struct, frozen=True, kw_only=True):
     provider_settings: ProviderSettings | None = None
     capi_version: str | None = None
     discover: bool = False
+    read_leases: bool = False
+    server_now: Callable[[], Awaitable[datetime]] | None = None
     speed: float = 1.0
     tick: Callable[[], Awaitable[object]] = partial(asyncio.sleep, 0.25)
     metrics: Metrics | None = None
@@ -82,7 +88,8 @@ class WebUi:
         self._streams: Counter[str] = Counter()
         definitions = Definitions(cache, client, discover=settings.discover)
         self._forecaster = Forecaster(self._feed, client.clock, offload, settings.providers, settings.provider_settings)
-        self._sources = Sources(cache, client.clock, definitions, self._feed, self._forecaster)
+        leaders = partial(read_leaders, client, settings.server_now) if settings.read_leases else None
+        self._sources = Sources(cache, client.clock, definitions, self._feed, self._forecaster, leaders)
         self._inputs = CachedInputs(cache, definitions, self._sources.schedules, settings.capi_version)
 
     async def run(self, on_listening: Callable[[int], object]) -> None:
@@ -106,7 +113,7 @@ class WebUi:
 
         :raises Denied: the viewer may see nothing, or has too many pages open.
         """
-        detail = MachineDetail(self._cache, self._client, self._inputs, self._sources.machines.get)
+        detail = MachineDetail(self._cache, self._client, self._inputs, self._sources)
         clock, actions = self._client.clock, self._settings.act_as is not None
         stream = ViewerStream(
             request,
@@ -149,6 +156,9 @@ class WebUi:
         return web.Response(status=204, headers=HEADERS)
 
     async def _stream(self, name: str, stream: ViewerStream, send: Send) -> None:
+        if not self._streams:
+            # The Leases were not read while nobody watched.
+            self._sources.review_soon()
         self._streams[name] += 1
         self._forecaster.wanted.set()
         try:

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 import asyncio
 from collections import deque
-from collections.abc import Iterator
-from contextlib import ExitStack, closing
+from collections.abc import Awaitable, Callable, Iterator
+from contextlib import ExitStack, closing, suppress
 from functools import partial
 from typing import Final
 
@@ -16,20 +16,13 @@ from fivespot.runtime.cache import InformerStatus
 from fivespot.runtime.cache.dynamic_informers import DynamicInformers, KindFacts
 from fivespot.runtime.errors import KindNotServedError, NotServedError
 from fivespot.runtime.objects import FULL, KindState, share
-from fivespot.ui.rows import (
-    STATUS_ONLY,
-    MachineRow,
-    Removed,
-    lending_id,
-    read_lending,
-    row_at,
-    schedule_id,
-    schedule_row,
-)
+from fivespot.ui.rows import STATUS_ONLY, MachineRow, Removed, lending_id, schedule_id, schedule_row
+from fivespot.views.leaders import Leaders
 
 from .definitions import Definitions
 from .feed import Feed, Scope
 from .forecaster import Forecaster
+from .lending_rows import LendingRows
 from .machine_forecasts import MachineForecasts
 
 MACHINES: Final = kinds.MACHINES.resource.qualified
@@ -40,12 +33,19 @@ _REVIEW_SECONDS: Final = 20.0
 class Sources:
     """The informers behind the page. Those that a manager runs already are shared with it.
 
+    :param read_leaders: tells whether the manager and Cluster API run; None if the page may not ask.
     :ivar synced: whether the feed has all machines.
     :ivar gaps: the latest times in which machines could not be watched; the last one may have no end yet.
     """
 
     def __init__(
-        self, cache: Cache, clock: Clock, definitions: Definitions, feed: Feed, forecaster: Forecaster
+        self,
+        cache: Cache,
+        clock: Clock,
+        definitions: Definitions,
+        feed: Feed,
+        forecaster: Forecaster,
+        read_leaders: Callable[[], Awaitable[Leaders]] | None,
     ) -> None:
         self._cache = cache
         self._clock = clock
@@ -53,6 +53,9 @@ class Sources:
         self._feed = feed
         self._forecaster = forecaster
         self.forecasts = MachineForecasts(feed, clock)
+        self.lendings = LendingRows(feed, self.forecasts, clock)
+        self._read_leaders = read_leaders
+        self._review_wanted = asyncio.Event()
         self.machines: Informer
         self.schedules = DynamicInformers(self._open_schedules)
         self._capacities = DynamicInformers(self._open_capacities)
@@ -71,8 +74,15 @@ class Sources:
             await self._definitions.complete()
             self._follow_kinds()
             while True:
-                self._review()
-                await asyncio.sleep(_REVIEW_SECONDS)
+                self._review_wanted.clear()
+                await self._review()
+                with suppress(TimeoutError):
+                    async with asyncio.timeout(_REVIEW_SECONDS):
+                        await self._review_wanted.wait()
+
+    def review_soon(self) -> None:
+        """Begin the next review without waiting for its time."""
+        self._review_wanted.set()
 
     def notices(self) -> Iterator[str]:
         """Describe what cannot be read. Errors are not quoted, because they may name other tenants' namespaces."""
@@ -88,27 +98,19 @@ class Sources:
 
     def _lending_changed(self, kind: kinds.LendableKind, change: Change) -> None:
         if change.type is ChangeType.DELETED:
-            self._remove_lending(lending_id(kind, change.key))
+            self.lendings.remove(lending_id(kind, change.key))
         else:
-            scope = Scope(change.head.namespace, share(kind.resource.qualified))
-            row, situation, binding = read_lending(change.object, kind, self._clock.now())
-            row = self.forecasts.put(scope, row, situation, binding)
-            self._feed.put(scope, self._timed(row), self._now())
+            self.lendings.put(kind, change.object, seen=self._clock.now())
 
-    def _remove_lending(self, row_id: str) -> None:
-        self.forecasts.remove(row_id)
-        self._feed.remove(row_id)
-
-    def _timed(self, row: MachineRow) -> MachineRow:
-        return row_at(row, self._feed.get(f"{row.namespace}/{row.schedule}"), self._clock.now())
-
-    def _review(self) -> None:
-        for entry in self._feed.after(0):
-            if isinstance(entry.row, MachineRow) and (timed := self._timed(entry.row)) is not entry.row:
-                self._feed.put(entry.scope, timed, self._now())
+    async def _review(self) -> None:
+        if self._read_leaders is not None and self._forecaster.wanted.is_set():
+            self.lendings.leaders = await self._read_leaders()
+        await self.lendings.review()
 
     def _machines_synced(self) -> None:
         self.synced = True
+        # Of two duplicates, the first was judged before the second was known.
+        self.review_soon()
 
     def _schedule_changed(self, resource: Resource, change: Change) -> None:
         if change.type is ChangeType.DELETED:
@@ -118,11 +120,13 @@ class Sources:
         row = schedule_row(resource.kind, change.object)
         if resource.kind != names.GRANT_KIND:
             self._feed.put(scope, row, self._now())
+            self.lendings.put_schedule(resource.kind, change.object, seen=self._clock.now())
         self._forecaster.put(scope, row, change.object)
 
     def _remove_schedule(self, row_id: str) -> None:
         self._feed.remove(row_id)
         self._forecaster.remove(row_id)
+        self.lendings.remove_schedule(row_id)
 
     def _follow_kinds(self) -> None:
         # A set is drawn from its members.
@@ -152,7 +156,7 @@ class Sources:
             if entry.scope.resource != resource.qualified:
                 continue
             if isinstance(entry.row, MachineRow):
-                self._remove_lending(entry.row.id)
+                self.lendings.remove(entry.row.id)
             elif not isinstance(entry.row, Removed):
                 self._remove_schedule(entry.row.id)
 

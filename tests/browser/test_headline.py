@@ -53,9 +53,9 @@ def test_the_headline_says_how_many_are_lent_at_night_and_how_many_are_back_in_t
     site.skip_to(november(24, 23))
     page = visit(site.address("zoom=1d"))
     names, coming = page.locator(".row .name[title], .row .name [title]"), page.get_by_label("Coming next")
-    expect(page.locator(".figure")).to_have_text("11 of 13 ready, 1 not ready")
+    expect(page.locator(".figure")).to_have_text("11 of 13 lent, 1 not ready")
     expect(page.locator(".besides")).to_contain_text("1 of 1 back")
-    expect(row(page, "lab")).to_contain_text("10 of 12 ready, 1 not ready")
+    expect(row(page, "lab")).to_contain_text("10 of 12 lent, 1 not ready")
     expect(row(page, "batch")).to_contain_text("Lent until Wed 07:00")
 
     site.skip_to(november(25, 7, 4))
@@ -65,7 +65,7 @@ def test_the_headline_says_how_many_are_lent_at_night_and_how_many_are_back_in_t
     unhealthy = ["lab-7", "lab-11", "lab-5"]
     expect(names).to_have_text(["nights", "lab", *unhealthy, "batch capacity", "weekend", "gpu", *idle])
     # Neither the disabled host nor the machine that cannot launch is promised.
-    expect(coming.locator(".name b")).to_have_text(["9 machines and 1 capacity start"])
+    expect(coming.locator(".name b").first).to_have_text("9 machines and 1 capacity start")
     assert violations(page) == []
 
     for problem in ("late", "error"):

@@ -52,18 +52,18 @@ def test_an_owner_keeps_a_day_takes_a_server_back_and_undoes_it_on_a_phone(site,
     page = visit(site.address("view=mine"), timezone_id="Europe/Berlin", **PHONE)
     one, two, dialog = server(page, "desk-1"), server(page, "desk-2"), page.get_by_role("dialog")
     expect(page.locator(".standing")).to_have_text(["Lent until 07:00 tomorrow"] * 3)
-    expect(two).to_contain_text("Kept from 12:00 on Friday until 16:00 on FridayBy ben: new disk")
+    expect(two).to_contain_text("Booked from 12:00 on Friday until 16:00 on FridayBy ben: new disk")
     expect(server(page, "desk-3")).to_contain_text("By ben: <b>retired")
     expect(two.get_by_role("button", name="Undo")).to_have_count(0)
 
     press(one, "Book a day")
-    expect(dialog.get_by_role("button", name="Keep it")).to_be_disabled()
+    expect(dialog.get_by_role("button", name="Book it")).to_be_disabled()
     dialog.get_by_label("Thursday 26 November").check()
     expect(dialog).to_contain_text("Yours from the start of Thursday until 07:00 on Friday.")
     assert violations(page) == []
     screenshot(page, "owner-days")
-    dialog.get_by_role("button", name="Keep it").click()
-    expect(one).to_contain_text("Kept from the start of Thursday until 07:00 on Friday")
+    dialog.get_by_role("button", name="Book it").click()
+    expect(one).to_contain_text("Booked from the start of Thursday until 07:00 on Friday")
 
     press(two, "Take it back now")
     dialog.get_by_role("button", name="Take it back").click()
@@ -145,7 +145,7 @@ def test_a_server_that_did_not_answer_at_its_hand_back_is_not_the_owners_for_any
     for name in ("silent", "alias"):
         expect(server(page, name).locator(".standing")).to_have_text("Return not confirmed")
     page.get_by_role("link", name="All servers").click()
-    expect(page.locator(".figure")).to_contain_text("2 of 6 back, 1 late, 1 not confirmed")
+    expect(page.locator(".figure")).to_contain_text("2 of 6 back, 1 late, 2 not confirmed")
 
 
 def test_a_return_that_is_at_risk_is_not_promised(site, visit):
@@ -190,8 +190,8 @@ def test_the_night_after_a_day_is_kept_wherever_it_lies(site, visit, hours_in_be
     page = visit(site.address("view=mine"), timezone_id=viewers_zone)
     press(server(page, "desk-1"), "Book a day")
     page.get_by_label("Thursday 26 November").check()
-    page.get_by_role("dialog").get_by_role("button", name="Keep it").click()
-    expect(server(page, "desk-1")).to_contain_text("Kept")
+    page.get_by_role("dialog").get_by_role("button", name="Book it").click()
+    expect(server(page, "desk-1")).to_contain_text("Booked")
     assert [each.until for each in reclaims_of_ana(site, "desk-1")] == [kept_until]
 
 
@@ -207,7 +207,7 @@ def test_an_owner_books_under_anothers_reclaim_and_gives_their_own_an_end_withou
 
     press(server(page, "desk-2"), "Book a day")
     dialog.get_by_label("Monday 30 November").check()
-    dialog.get_by_role("button", name="Keep it").click()
+    dialog.get_by_role("button", name="Book it").click()
     # A booking that has not begun is undone without a question.
     press(server(page, "desk-2"), "Undo")
     expect(server(page, "desk-2").get_by_role("button", name="Undo")).to_have_count(0)

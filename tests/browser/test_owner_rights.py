@@ -105,9 +105,9 @@ def test_an_owner_books_thursday_and_takes_a_server_back_in_their_own_name(lab, 
     press(hers, "Book a day")
     dialog.get_by_label("Thursday").nth(1).check()
     dialog.get_by_label("following night").uncheck()
-    dialog.get_by_role("button", name="Keep it").click()
+    dialog.get_by_role("button", name="Book it").click()
     expect(hers.get_by_role("button", name="Undo")).to_have_count(1)
-    expect(hers).to_contain_text("Kept on Thursday")
+    expect(hers).to_contain_text("Booked on Thursday")
     [booking] = [each for each in lab.reclaims("hers") if each.is_by(lab.user("ana"))]
     assert (f"{booking.start:%a %H:%M}", booking.until - booking.start) == ("Thu 00:00", timedelta(days=1))
 
@@ -121,7 +121,7 @@ def test_an_owner_books_thursday_and_takes_a_server_back_in_their_own_name(lab, 
     expect(hers).to_contain_text("Lent until")
 
     page.get_by_role("link", name="All servers").click()
-    expect(page.locator(".figure")).to_contain_text("of 3 ready")
+    expect(page.locator(".figure")).to_contain_text("of 3 lent")
     assert page.locator("html").evaluate("page => page.scrollWidth") <= 390
 
     def writers():

@@ -280,13 +280,15 @@ def test_filters_and_the_zone_are_in_the_address(bank: Site, visit: Visit) -> No
     page.get_by_role("link", name="Clear filters").click()
     page.get_by_label("Namespace", exact=True).select_option("risk")
     page.get_by_label("Time zone").select_option("America/New_York")
-    page.get_by_role("link", name="Inactive 2").click()
-    expect(page).to_have_url(re.compile(r"\?namespace=risk&zone=America/New_York&phase=Inactive$"))
+    page.get_by_role("link", name="Back 2").click()
+    expect(page).to_have_url(re.compile(r"\?namespace=risk&zone=America/New_York&word=back$"))
     page.reload()
     expect(machines).to_have_text(["var-1", "var-2"])
     expect(row(page, "var-1")).to_contain_text("Back until 14:00")
     page.go_back()
     expect(machines).to_have_text(["stress-1", "var-1", "var-2"])
+    by_phase = visit(bank.address("namespace=risk&phase=Inactive"))
+    expect(by_phase.locator(".row.machine .name")).to_have_text(["var-1", "var-2"])
 
 
 def test_days_keep_their_length_when_the_clock_changes(bank: Site, visit: Visit) -> None:
@@ -360,7 +362,7 @@ def test_a_viewer_who_loses_their_rights_sees_nothing(visit: Visit) -> None:
         page.keyboard.press("Enter")
         expect(row(page, "payroll")).to_be_attached()
         site.skip_to(november(25, 15, 30))
-        expect(page.locator("#summary")).to_contain_text("No controller has reported")
+        expect(page.locator("#summary")).to_contain_text("1 without a manager")
         rights.granted.clear()
         site.skip_to(november(25, 15, 40))
         expect(page.get_by_role("alert")).to_contain_text("may not list ScheduledMachines")
@@ -380,7 +382,7 @@ def test_the_demo_prints_the_address_of_its_page(visit: Visit) -> None:
             page.get_by_role("link", name="My servers").click()
             press(server(page, "pricing-1"), "Book a day")
             page.get_by_role("dialog").get_by_label("Thursday").first.check()
-            page.get_by_role("dialog").get_by_role("button", name="Keep it").click()
+            page.get_by_role("dialog").get_by_role("button", name="Book it").click()
             expect(server(page, "pricing-1").get_by_role("button", name="Undo")).to_be_visible()
         finally:
             demo.terminate()

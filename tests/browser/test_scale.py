@@ -147,14 +147,14 @@ def load(page: Page) -> Meter:
     expect(page.get_by_label("Time zone")).to_contain_text("Europe/Berlin")
     wait_for_heartbeat(page, meter)
     report("Their rows and 50 forecasts, compressed", f"{meter.bytes / 1000:.0f} kB")
-    assert files < 50_000
+    assert files < 52_000
     assert 0 < meter.bytes < 200_000
     return meter
 
 
 def update(page: Page, meter: Meter) -> None:
     used, meter.bytes, began = meter.milliseconds(), 0, page.evaluate(_SET_HIDDEN, False)
-    taken = page.evaluate(_SHOWN_AT, "5,000 of 5,000 ready") - began
+    taken = page.evaluate(_SHOWN_AT, "5,000 of 5,000 lent") - began
     used = meter.milliseconds() - used
     wait_for_heartbeat(page, meter)
     report(

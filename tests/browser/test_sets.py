@@ -25,7 +25,7 @@ def test_a_set_is_one_row_that_opens_with_its_problems_first(visit):
         site.skip_to(NOW + timedelta(minutes=20))
         page = visit(site.address("zoom=1h"))
         machines = page.locator(".row.machine .name")
-        expect(row(page, "lab")).to_contain_text("2 of 3 ready")
+        expect(row(page, "lab")).to_contain_text("2 of 3 lent")
         expect(machines).to_have_text(["lab-3", "alone"])
         row(page, "lab").click()
         expect(machines).to_have_text(["lab-3", "lab-1", "lab-2", "alone"])

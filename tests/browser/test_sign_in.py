@@ -107,8 +107,8 @@ def test_an_owner_in_forty_groups_books_a_day_and_signs_in_again_when_the_sessio
     sign_in(page, OWNER)
     press(server(page, "bench"), "Book a day")
     page.get_by_label("Friday").last.check()
-    page.get_by_role("dialog").get_by_role("button", name="Keep it").click()
-    expect(server(page, "bench")).to_contain_text("Kept")
+    page.get_by_role("dialog").get_by_role("button", name="Book it").click()
+    expect(server(page, "bench")).to_contain_text("Booked")
     [booking] = read_reclaims(plane.api.get(*MACHINE, "bench", namespace)["metadata"]["annotations"])
     assert booking.by == OWNER
     assert sum(len(cookie["value"]) for cookie in page.context.cookies()) > 4096, "nginx's default would have done"
@@ -123,7 +123,7 @@ def test_an_owner_in_forty_groups_books_a_day_and_signs_in_again_when_the_sessio
     assert violations(page) == []
     page.get_by_role("button", name="Sign in again").click()
     sign_in(page, OWNER)
-    expect(server(page, "bench")).to_contain_text("Kept")
+    expect(server(page, "bench")).to_contain_text("Booked")
 
 
 def test_an_owner_whose_login_differs_in_case_is_shown_both_spellings(page):

@@ -88,7 +88,7 @@ def test_the_one_desk_that_may_run_jobs_comes_before_thirty_that_are_off(desks, 
 
     page = visit(site.address("zoom=6h"), viewport={"width": 1440, "height": 640})
     attention = page.get_by_label("Needs attention")
-    expect(page.locator(".figure")).to_have_text("9 of 40 ready, 1 not confirmed, 30 not ready")
+    expect(page.locator(".figure")).to_have_text("9 of 40 lent, 1 not confirmed, 30 not ready")
     expect(attention.locator(".name b")).to_have_text(["default/lab-38", "default/lab-1 and 29 more"])
     expect(attention.locator(".cause")).to_contain_text(["jobs may still run", "off or unreachable"])
     expect(attention).not_to_contain_text("Late")
@@ -119,10 +119,29 @@ def test_a_desk_that_returns_with_a_new_host_id_counts_once(desks, visit):
     site.call(edit, site.client, SETS, "default/lab", {"spec": {"hosts": hosts}})
     desks.set_fault(1, None)
     site.skip_to(tuesday(8, 10))
-    expect(page.locator(".chips").first).to_have_text("Active 2")
-    expect(page.locator(".figure")).to_have_text("1 of 2 ready, 1 not confirmed")
+    expect(page.locator(".chips").first).to_have_text("Lent 2")
+    expect(page.locator(".figure")).to_have_text("2 of 2 lent")
+    expect(row(page, "lab-1")).to_contain_text("Not confirmed")
     row(page, "lab-1").click()
     expect(page.get_by_role("dialog")).to_contain_text("from SN1 to SN9")
+
+
+def test_a_desk_that_is_cut_off_has_one_problem_and_one_that_was_kept_starts_with_the_others(desks, visit):
+    site = desks.site
+    desks.lend(4)
+    site.skip_to(tuesday(6, 10))
+    desks.set_fault(1, "cut off")
+    site.call(edit, site.client, STAND_INS.machine, "default/lab-1", {"spec": {"delete": "Never"}})
+    reclaim = {ANNOTATION_RECLAIM: '{"by":"ben","until":"2026-11-24T07:30:00Z","now":true}'}
+    site.call(edit, site.client, SCHEDULED_MACHINES, "default/lab-2", {"metadata": {"annotations": reclaim}})
+    site.skip_to(tuesday(6, 30))
+    page = visit(site.address())
+    waves = page.get_by_label("Coming next").locator(".name b")
+    expect(waves).to_have_text(["2 machines stop", "3 machines start", "3 machines stop"])
+    for moment in (tuesday(6, 35), tuesday(7, 40)):
+        site.skip_to(moment)
+        expect(page.locator(".figure")).to_contain_text("back, 1 unreachable" if moment.hour == 7 else "1 unreachable")
+        expect(page.get_by_label("Needs attention").locator(".chip")).to_have_text(["Warning 1"])
 
 
 def green_share(area):
@@ -138,11 +157,12 @@ def test_desks_with_two_problems_are_counted_alike_all_over_the_page(desks, visi
 
     page = visit(desks.site.address())
     for counted in (page.locator(".figure"), row(page, "lab")):
-        expect(counted).to_contain_text("4 of 12 ready, 4 not confirmed, 8 not ready")
+        expect(counted).to_contain_text("4 of 12 lent, 8 not ready")
     assert green_share(page.get_by_label("Now", exact=True)) == pytest.approx(4 / 12, abs=0.02)
     assert row(page, "lab").locator(".name").evaluate("name => name.scrollWidth <= name.clientWidth")
-    page.get_by_role("link", name="Not ready 8").click()
-    expect(page.locator("#count")).to_contain_text("8 machines")
+    for card in ("Now", "Needs attention"):
+        page.get_by_label(card, exact=True).get_by_role("link", name="Not ready 8").click()
+        expect(page.locator("#count")).to_contain_text("8 machines")
     fleet = visit(desks.site.address("view=fleet")).locator("#fleet")
     expect(fleet.get_by_label("8 not ready")).to_be_visible()
     assert green_share(fleet) == pytest.approx(4 / 12, abs=0.02)

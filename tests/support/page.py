@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 import subprocess
+from datetime import datetime
 from importlib.resources import files
 from typing import Any
 
@@ -14,11 +15,14 @@ from fivespot.lending.kinds import MACHINES
 from fivespot.providers.registry import shipped_provider
 from fivespot.runtime import Client
 from fivespot.ui.feed import Feed, Scope
+from fivespot.ui.leases import read_leaders
+from fivespot.ui.lending_rows import LendingRows
 from fivespot.ui.machine_forecasts import MachineForecasts
 from fivespot.ui.outlook import outlook
-from fivespot.ui.rows import read_lending, row_at, schedule_row
+from fivespot.ui.rows import schedule_row
 from fivespot.ui.stream import OWNER_WORDS
-from support.ui_fleet import HOURS
+from fivespot.views.orders import last_edit
+from support.ui_fleet import HOURS, MANUAL
 
 _NODE = files("playwright") / "driver" / "node"
 _SCRIPT = """
@@ -35,28 +39,37 @@ console.log(JSON.stringify({ change: rows[id].change, planned, standing: told })
 """
 
 
-async def page_rows(client: Client, namespace: str) -> dict[str, Any]:
-    """Return the rows of the machines and the TimeBasedSpotSchedules, by their ids."""
+async def page_rows(client: Client, namespace: str, *, read_leases: bool = False) -> dict[str, Any]:
+    """Return the rows of machines, and of time-based and manual schedules, by id, as if the page saw each edit."""
     now = client.clock.now()
     feed = Feed()
     scope = Scope(namespace, "")
     forecasts = MachineForecasts(feed, client.clock)
-    for obj in await client.list(HOURS, namespace):
-        row = schedule_row(HOURS.kind, obj)
-        schedule = Schedule(HOURS.kind, row.name, namespace, obj.decode())
-        feed.put(scope, row)
-        feed.put(scope, outlook(row, [schedule], {HOURS.kind: shipped_provider(HOURS.kind)}, now, lambda: False))
+    lendings = LendingRows(feed, forecasts, client.clock)
+    if read_leases:
+        lendings.leaders = await read_leaders(client)
+    for resource in (HOURS, MANUAL):
+        kind = resource.kind
+        for obj in await client.list(resource, namespace):
+            row = schedule_row(kind, obj)
+            schedule = Schedule(kind, row.name, namespace, obj.decode())
+            feed.put(scope, row)
+            lendings.put_schedule(kind, obj, seen=last_edit(obj.head, obj.decode()) or now)
+            feed.put(scope, outlook(row, [schedule], {kind: shipped_provider(kind)}, now, lambda: False))
     for obj in await client.list(MACHINES.resource, namespace):
-        feed.put(scope, row_at(forecasts.put(scope, *read_lending(obj, MACHINES, now)), None, now))
+        lendings.put(MACHINES, obj, seen=last_edit(obj.head, obj.decode()) or now)
+    await lendings.review()
     await forecasts.refresh()
     return json.loads(msgspec.json.encode({entry.row.id: entry.row for entry in feed.after(0)}))
 
 
 async def shown(client: Client, namespace: str, name: str) -> dict[str, Any]:
     """Return a machine's next ``change``, its ``planned`` segments, and its ``standing`` on the owners' page."""
-    rows = await page_rows(client, namespace)
-    given = json.dumps(
-        {"rows": rows, "id": f"{namespace}/{name}", "now": client.clock.now().timestamp(), "words": OWNER_WORDS}
-    )
+    return told(await page_rows(client, namespace), f"{namespace}/{name}", client.clock.now())
+
+
+def told(rows: dict[str, Any], row_id: str, now: datetime) -> dict[str, Any]:
+    """Do as :func:`shown`, for rows that the caller has."""
+    given = json.dumps({"rows": rows, "id": row_id, "now": now.timestamp(), "words": OWNER_WORDS})
     command = [str(_NODE), "--input-type=module", "-e", _SCRIPT, str(files("fivespot.ui") / "static"), given]
-    return json.loads(subprocess.check_output(command))  # noqa: ASYNC221
+    return json.loads(subprocess.check_output(command))

@@ -26,6 +26,7 @@ def ui(
     settings = UiSettings(
         port=port,
         port_flag="--port",
+        read_leases=True,
         providers=load_providers(provider),
         provider_settings=ProviderSettings(exchanges=read_catalog(exchange_data)),
     )

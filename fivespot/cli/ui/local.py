@@ -25,7 +25,7 @@ async def serve_locally(session: Session, settings: UiSettings, announce: Callab
     """
     client, server = session.client, session.connection.server
     namespace, viewers = await _namespace(session), TokenViewers(server)
-    settings = replace(settings, discover=not await may(client, "watch", CRDS, ""))
+    settings = replace(settings, discover=not await may(client, "watch", CRDS, ""), server_now=session.now)
 
     def listening(port: int) -> None:
         where = f"namespace {namespace}" if namespace else "all namespaces"

@@ -5,13 +5,13 @@ and cleaned, and instants are seconds since the epoch.
 """
 
 from .forecasts import forecast_row
-from .lendings import lending_id, read_lending
+from .lendings import Context, lending_id, read_lending
 from .model import MachineRow, Mark, Removed, Row, RowOutlook, ScheduleRow, seconds, text
-from .overdue import row_at
 from .schedules import STATUS_ONLY, forecast_inputs, schedule_id, schedule_row
 
 __all__ = [
     "STATUS_ONLY",
+    "Context",
     "MachineRow",
     "Mark",
     "Removed",
@@ -22,7 +22,6 @@ __all__ = [
     "forecast_row",
     "lending_id",
     "read_lending",
-    "row_at",
     "schedule_id",
     "schedule_row",
     "seconds",

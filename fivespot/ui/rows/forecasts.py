@@ -2,13 +2,14 @@
 
 from __future__ import annotations
 
-from datetime import UTC, datetime, timedelta
+from datetime import UTC, datetime
 
 import msgspec
 
 from fivespot.forecast.forecast import Period
 from fivespot.forecast.lending import FOREVER, Lending, Window, announced_windows, forecast_machine
 from fivespot.forecast.situation import Situation
+from fivespot.views.times import return_of
 
 from .model import RowForecast, RowOutlook, ScheduleRow, stamp
 
@@ -20,7 +21,7 @@ def forecast_row(
     windows, known_until = _known_windows(schedule, outlook, int(now.timestamp()))
     # The period includes its last instant, because the status may announce that a window begins then.
     forecast = forecast_machine(situation, windows, Period(now, _instant(known_until + 1)))
-    lendings = [_encoded(lending, situation.terms.drain) for lending in forecast.lendings]
+    lendings = [_encoded(lending, situation) for lending in forecast.lendings]
     released = forecast.released(now) if forecast.kept_by_owner(now) else None
     return RowForecast(row_id, msgspec.Raw(msgspec.json.encode(lendings)), stamp(released))
 
@@ -40,13 +41,12 @@ def _known_windows(schedule: ScheduleRow, outlook: RowOutlook | None, now: int) 
     return announced_windows(_instant(now), announced, active=active), next_change or now
 
 
-def _encoded(lending: Lending, longest_drain: timedelta) -> tuple[int | None, ...]:
+def _encoded(lending: Lending, situation: Situation) -> tuple[int | None, ...]:
     shutdown = lending.shutdown
     if shutdown is None or lending.too_short:
         return stamp(lending.start), stamp(lending.close)
-    gone = shutdown.gone or shutdown.drain + longest_drain
-    instants = (lending.start, lending.close, shutdown.unwanted, shutdown.drain, gone)
-    return (*map(stamp, instants), int(shutdown.gone is not None))
+    drain, back, promised = return_of(shutdown, situation)
+    return (*map(stamp, (lending.start, lending.close, shutdown.unwanted, drain, back)), int(promised))
 
 
 def _instant(seconds: int) -> datetime:

@@ -1,43 +1,46 @@
 """Converts a ScheduledMachine or ScheduledCapacity to its row in the web UI.
 
-:class:`MachineRow` describes the fields. The state and the problems come from :func:`health_of`.
+:class:`MachineRow` describes the fields. The state and the problems come from :func:`health_at`, as in all views.
 """
 
 from __future__ import annotations
 
 from collections.abc import Callable, Mapping
-from datetime import UTC, datetime, timedelta
-from functools import lru_cache, partial
-from typing import Any, Final, Literal
+from datetime import datetime, timedelta
+from functools import partial
+from typing import Any, Final, NamedTuple
 
 import msgspec
 
 from fivespot.api import ConditionType, names
-from fivespot.contract.reclaim import Reclaim, deciding
+from fivespot.contract.reclaim import deciding
 from fivespot.controllers.scheduledmachine import server_named
-from fivespot.forecast.lending import usual_shutdown
 from fivespot.forecast.situation import Situation, read_situation
-from fivespot.lending.bookings import MAX_RECLAIMS, first_booking, list_reclaims
+from fivespot.lending.bookings import MAX_RECLAIMS, list_reclaims
 from fivespot.lending.control_inputs import OwnControls, Switches
 from fivespot.lending.controls import Want
 from fivespot.lending.deadline import DeadlineTerms
-from fivespot.lending.health import OUTRANK_SCHEDULE, Health, State, health_of
+from fivespot.lending.health import OUTRANK_SCHEDULE, Announced, Health, State, health_of
 from fivespot.lending.kinds import Children, LendableKind
 from fivespot.lending.owners import owners_of
 from fivespot.lending.problems import Code, Problem
 from fivespot.lending.server_view import ServerBinding, binding_from
 from fivespot.lending.servers import Server
-from fivespot.lending.status import Status, read_instant
+from fivespot.lending.status import Status
 from fivespot.runtime import Head, Key, Object
 from fivespot.runtime.errors import ProtocolError
 from fivespot.runtime.objects import share
+from fivespot.views.blockers import NOTHING_KNOWN, Blocker, Surroundings, blocker_of, guard_stop_times, health_at
+from fivespot.views.orders import Orders, read_orders
 from fivespot.views.plain_words import plain
 from fivespot.views.shown_problems import server_to_check, with_changed_host_id
+from fivespot.views.state_words import state_word
+from fivespot.views.times import return_under_way
 from fivespot.views.whereabouts import unreachable_since
 from fivespot.views.wording import address_of
 
 from .model import CapacityRow, MachineRow, RowProblem, RowReclaim, seconds, shortened, stamp, text
-from .overdue import first_missed_deadline
+from .overdue import overdue_since
 from .past import past
 
 _LABELS: Final[dict[str, str]] = {
@@ -48,7 +51,6 @@ _LABELS: Final[dict[str, str]] = {
     Want.STOPPED_ON_HOST: "Stopped on the host",
 }
 """Labels for the values of ``Want`` whose code does not read well."""
-_REFERENCE_TIME: Final = datetime(2000, 1, 1, tzinfo=UTC)
 _NO_GRACE_OR_DRAIN: Final = DeadlineTerms(handback=None, grace=timedelta(), drain=timedelta())
 
 
@@ -69,18 +71,32 @@ class _Body(msgspec.Struct):
 _body: Final = msgspec.json.Decoder(_Body)
 
 
+class Context(NamedTuple):
+    """What a row depends on beside its object. ``edited`` is as in :class:`Orders`."""
+
+    schedule: Announced | None = None
+    around: Surroundings = NOTHING_KNOWN
+    edited: datetime | None = None
+
+
+class Reading(NamedTuple):
+    """A row, with what it was made from."""
+
+    row: MachineRow
+    situation: Situation
+    binding: ServerBinding | None
+    status: Status
+    health: Health
+    orders: Orders
+
+
 def lending_id(kind: LendableKind, key: Key) -> str:
     """Return the id of the row of a machine or capacity."""
     return f"{key.namespace}/{kind.label(key.name)}"
 
 
-def read_lending(obj: Object, kind: LendableKind, now: datetime) -> tuple[MachineRow, Situation, ServerBinding | None]:
-    """Return the row of a machine or capacity, the input of its forecast, and a machine's server binding.
-
-    Never raises for malformed content.
-
-    :param now: reclaims that are over by then are left out.
-    """
+def read_lending(obj: Object, kind: LendableKind, now: datetime, context: Context) -> Reading:
+    """Judge a machine or capacity at an instant. Never raises for malformed content."""
     try:
         body = obj.decode_as(_body, truncate=True)
     except ProtocolError:
@@ -88,17 +104,20 @@ def read_lending(obj: Object, kind: LendableKind, now: datetime) -> tuple[Machin
     head = obj.head
     spec = body.spec
     status = Status(body.status)
-    health = health_of(status, head.generation)
+    reported = health_of(status, head.generation)
     spec_fields = dict(zip(_Spec.__struct_encode_fields__, msgspec.structs.astuple(spec), strict=True))
-    situation = read_situation(spec_fields, head.annotations, status, health, now, deleting=head.deleting)
+    situation = read_situation(spec_fields, head.annotations, status, reported, now, deleting=head.deleting)
+    orders = read_orders(head, {"spec": spec_fields, "status": body.status})._replace(edited=context.edited)
 
     binding = None
     if kind.children is Children.MACHINE:
         binding = binding_from(head, server_named(obj), situation.own.switches, status)
+        health = with_changed_host_id(reported, status.unconfirmed, binding.server)
+        health = health_at(health, status, orders, context.schedule, context.around, now)
         server = server_to_check(status, health, binding.server)
         make_row = _machine(spec, situation.terms, _reclaims(head.annotations, status, now), server)
-        health = with_changed_host_id(health, status.unconfirmed, binding.server)
     else:
+        health = reported.at(now, context.schedule)
         make_row = _capacity(kind, status)
         # A capacity is resized as soon as the window ends, and has neither reclaims nor holds.
         own = OwnControls(switches=situation.own.switches)
@@ -108,7 +127,6 @@ def read_lending(obj: Object, kind: LendableKind, now: datetime) -> tuple[Machin
     pause = health.problem(Code.HELD)
     pause_or_unresolved = pause or (None if cause else health.problem(Code.NO_VERDICT))
     reference = spec.schedule if isinstance(spec.schedule, dict) else {}
-    due_back = _due_back(situation, status, health, now)
     row = make_row(
         id=lending_id(kind, obj.key),
         namespace=head.namespace,
@@ -125,16 +143,14 @@ def read_lending(obj: Object, kind: LendableKind, now: datetime) -> tuple[Machin
         held=pause_or_unresolved is not None,
         held_since=stamp(pause_or_unresolved and pause_or_unresolved.since),
         held_until=stamp(_end_of_hold(situation)) if pause else None,
-        overdue_since=stamp(first_missed_deadline(status, health)),
-        due_back=stamp(due_back),
-        guard_knows=health.guard_meets_deadline(due_back),
-        shutdown_end=stamp(_shutdown_end(situation, status, health)),
-        **_state_fields(head, status, health),
+        overdue_since=stamp(overdue_since(status, health)),
+        word=str(state_word(status, health, orders, now)),
+        **_state_fields(status, reported),
         **_problem_fields(health),
-        **_handback_fields(status, cause),
+        **_return_fields(situation, status, health, now),
         **_reclaim_fields(situation, status, now),
     )
-    return row, situation, binding
+    return Reading(row, situation, binding, status, health, orders)
 
 
 def _outranking_cause(head: Head, status: Status) -> str:
@@ -154,7 +170,7 @@ def _message(kind: LendableKind, status: Status, health: Health, held: Problem |
     return "" if state_says_all else status.message
 
 
-def _state_fields(head: Head, status: Status, health: Health) -> dict[str, Any]:
+def _state_fields(status: Status, health: Health) -> dict[str, Any]:
     fields = {
         "phase": share(text(status.phase)),
         "state": health.state.value,
@@ -164,17 +180,14 @@ def _state_fields(head: Head, status: Status, health: Health) -> dict[str, Any]:
         "vacated": stamp(health.vacated),
         "silent_since": stamp(unreachable_since(status, health)),
         "not_joined": _has_not_joined(status, health),
-        "ready": status.ready,
         "cleanup": stamp(status.next_cleanup),
-        "verdict": health.awaited.verdict,
-        "since": stamp(_since(status, health)),
         "entered": stamp(_state_entered_at(status, health)),
     }
     if (failure := health.problem(Code.FAILED)) is not None:
-        fields.update(state="error", since=None, entered=stamp(failure.since))
+        fields.update(state="error", entered=stamp(failure.since))
     elif health.state is State.UNKNOWN and not health.problems:
         # No controller has reported on it yet.
-        fields.update(phase="Unknown", since=seconds(head.creation_timestamp))
+        fields.update(phase="Unknown")
     return fields
 
 
@@ -188,55 +201,37 @@ def _has_not_joined(status: Status, health: Health) -> bool:
 
 
 def _problem_fields(health: Health) -> dict[str, Any]:
-    if not health.problems:
-        return {}
     late = health.problem(Code.LATE)
-    lateness = late or health.problem(Code.AT_RISK)
-    obstacle = health.problem(Code.NOT_LAUNCHABLE)
     by_urgency = dict.fromkeys((*health.needing_attention, *health.problems))
     return {
         "problems": tuple(map(RowProblem.of, by_urgency)),
-        "obstacle": shortened(obstacle.message) if obstacle else "",
         "late": text(late.reason) if late else "",
-        "late_since": stamp(lateness and lateness.since),
-        "lateness": shortened(lateness.message) if lateness else "",
+        "late_since": stamp(late and late.since),
     }
 
 
-def _handback_fields(status: Status, cause: str) -> dict[str, Any]:
-    # The deadline at the end of a window does not apply to a machine that is removed in the middle of it.
-    if cause and status.in_schedule and not _deadline_is_booking(status):
-        return {}
-    return {
-        "handback_close": stamp(status.handback_close),
-        "handback_start": stamp(status.handback_start),
-        "handback_deadline": stamp(status.handback_deadline),
-    }
+def _return_fields(situation: Situation, status: Status, health: Health, now: datetime) -> dict[str, Any]:
+    """Return what blocks a machine, and the times of its return that no forecast has."""
+    blocker = blocker_of(status, health)
+    fields: dict[str, Any] = {}
+    if blocker is not None:
+        stops = guard_stop_times(status, health, blocker)
+        fields.update(blocker=blocker.value, guard_stop=stamp(stops.pop()) if len(stops) == 1 else None)
+    if blocker not in (None, Blocker.DUPLICATE) or not status.has_machine:
+        return fields
+    # The deadline does not apply to a machine that is removed for another cause, such as a reclaim.
+    if situation.running and status.decided_by not in OUTRANK_SCHEDULE - {Want.BOOKED}:
+        fields.update(handback_deadline=stamp(status.handback_deadline))
+    if not situation.running and (ending := return_under_way(status, situation, now)) is not None:
+        fields.update(back_by=stamp(ending.back), back_promised=ending.promised)
+    return fields
 
 
 def _reclaim_fields(situation: Situation, status: Status, now: datetime) -> dict[str, Any]:
     reclaim = deciding(situation.own.reclaims, now) if status.decided_by == Want.RECLAIMED else None
-    return {} if reclaim is None else {"reclaim": str(reclaim), "reclaim_end": _reclaim_end(reclaim)}
-
-
-def _due_back(situation: Situation, status: Status, health: Health, now: datetime) -> datetime | None:
-    """Return when the owner must have the server: the reported deadline, or the start of an earlier booking."""
-    if health.vacated is not None:
-        return None
-    booking = first_booking(situation.own.reclaims, now) if situation.own.reclaims and status.has_objects else None
-    if booking is None or booking.start is None or health.is_free_by(booking.start):
-        return health.deadline.gone_by
-    return min(booking.start, health.deadline.gone_by or booking.start)
-
-
-def _shutdown_end(situation: Situation, status: Status, health: Health) -> datetime | None:
-    """Return when the drain of a shutdown in progress times out."""
-    drain_start = status.next_cleanup if health.state is State.GRACE else None
-    if health.state is State.DRAINING and status.shutdown_requested is not None and not situation.running:
-        # Status dates a shutdown from before its grace period. The Machine ceased to be ready when it was deleted.
-        deleted = status.condition(ConditionType.MACHINE_READY).since
-        drain_start = max(status.shutdown_requested, deleted or status.shutdown_requested)
-    return None if drain_start is None else drain_start + situation.terms.drain
+    if reclaim is None:
+        return {}
+    return {"reclaim": str(reclaim), "reclaim_end": "opening" if reclaim.until_opening else stamp(reclaim.until)}
 
 
 def _machine(
@@ -247,11 +242,7 @@ def _machine(
         MachineRow,
         grace=int(max(terms.grace, terms.shortest_grace).total_seconds()),
         drain=int(terms.drain.total_seconds()),
-        handback=_shutdown_offsets(terms) if terms.handback is not None else (),
         reclaims=reclaims,
-        booking_lead=int((_REFERENCE_TIME - terms.unwanted_for_booking(_REFERENCE_TIME)).total_seconds())
-        if reclaims
-        else 0,
         owners=owners_of({"owners": spec.owners}) or None,
         address=address_of(server),
     )
@@ -272,37 +263,15 @@ def _reclaims(annotations: Mapping[str, str], status: Status, now: datetime) -> 
     return tuple(found)
 
 
-def _deadline_is_booking(status: Status) -> bool:
-    return status.handback_deadline == read_instant(status.raw.get("bookedFrom"))
-
-
 def _capacity(kind: LendableKind, status: Status) -> Callable[..., MachineRow]:
     target = text(f"{status.target.kind}/{status.target.name}") if status.target else ""
     return partial(CapacityRow, grace=0, drain=0, kind=kind.resource.kind, target=target)
 
 
-def _reclaim_end(reclaim: Reclaim) -> int | Literal["opening"] | None:
-    return "opening" if reclaim.until_opening else stamp(reclaim.until)
-
-
-@lru_cache(maxsize=128)
-def _shutdown_offsets(terms: DeadlineTerms) -> tuple[int, ...]:
-    return tuple(
-        int((at - _REFERENCE_TIME).total_seconds()) for at in usual_shutdown(terms, _REFERENCE_TIME) if at is not None
-    )
-
-
-def _since(status: Status, health: Health) -> datetime | None:
-    """Return the beginning of the start or the drain that is under way."""
-    if health.state is State.DRAINING:
-        return status.shutdown_requested
-    if health.state is not State.STARTING:
-        return None
-    changes = (status.condition(each).since for each in (ConditionType.SCHEDULED, ConditionType.MACHINE_READY))
-    return max(filter(None, changes), default=None)
-
-
 def _state_entered_at(status: Status, health: Health) -> datetime | None:
-    if health.state is State.GRACE:
-        return status.shutdown_requested
-    return _since(status, health) or status.condition(ConditionType.MACHINE_READY).since
+    ready_changed = status.condition(ConditionType.MACHINE_READY).since
+    if health.state in (State.GRACE, State.DRAINING):
+        return status.shutdown_requested or ready_changed
+    if health.state is State.STARTING:
+        return max(filter(None, (status.condition(ConditionType.SCHEDULED).since, ready_changed)), default=None)
+    return ready_changed

@@ -61,41 +61,33 @@ class MachineRow(_Row, frozen=True, tag="machine"):
     """A ScheduledMachine, by its status.
 
     :param schedule: ``KIND/NAME``.
+    :param word: the word under which every view counts it.
+    :param blocker: what keeps it from following its plan, as a :class:`~fivespot.views.blockers.Blocker`.
+    :param guard_stop: while it is blocked, when its guard stops the jobs, if that is certain.
+    :param back_by: the end of the removal of its deleted Machine; a deadline if ``back_promised``.
     :param state: the state of its health, or "error" with the problem Failed. ``lent`` and ``back`` then say who has
         the server.
-    :param since: the beginning of a start or a shutdown; without a status, the creation of the object.
     :param grace: ``gracefulShutdownTimeout``, or the manager's shortest grace if that is longer, in seconds.
     :param drain: ``nodeDrainTimeout`` in seconds.
     :param cleanup: the end of the grace period that is under way.
     :param held: it stays as it is, because it is paused or its schedule gives no verdict.
     :param cause: what outranks its schedule, such as a reclaim, as a :class:`~fivespot.lending.controls.Want`.
     :param pinned: the label that the page shows for ``cause``, or "Paused".
-    :param obstacle: why it is not launchable.
-    :param verdict: its schedule's ``status.active``, as the controller last saw it; None unless the schedule decides.
     :param late: the reason of condition Late, if that is True.
-    :param lateness: the message of that condition; without ``late`` it warns of a deadline that will be missed.
-    :param handback: with a deadline, the seconds from the announced end of a window to the instants of a
-        :class:`~fivespot.forecast.lending.Shutdown`.
-    :param handback_close: the end of the window for which status has ``handback_start`` and ``handback_deadline``.
+    :param handback_deadline: of a running Machine that nothing blocks, for a viewer who has no forecast of it.
     :param reclaim: by whom, until when and why it is reclaimed; ``reclaim_end`` is None if that has no end.
     :param reclaims: current and future reclaims, with the first booking on another ScheduledMachine for the server.
-    :param booking_lead: the seconds before a booking from which the Machine should no longer exist.
     :param address: of the server. The page gets nothing else of an embedded spec.
     :param siblings: for a machine with owners, the ids of the rows that name the same server.
     :param unconfirmed: a hand-back of its server is not confirmed, whichever ScheduledMachine reports that.
-    :param unconfirmed_silent_since: since when that server is unreachable, if its guard is relied on for all those
-        hand-backs.
     :param set: the ScheduledMachineSet that it is a member of.
     :param entered: the beginning of ``state``, for where ``past`` does not have it.
     :param held_until: the end of its hold, unless the administrator's stop or the Cluster's pause applies too.
-    :param overdue_since: the first deadline that the present Machine missed, if a new window has begun since.
-    :param due_back: the deadline of what is lent now, also for a booking that no controller has reported yet.
-    :param guard_knows: the guard, a script on the server, frees the server by ``due_back``, even if no manager runs.
-    :param shutdown_end: when the grace period or drain that is under way ends with the machine gone, at the longest.
+    :param overdue_since: the first deadline that the present Machine has missed.
     :param vacated: when the server was free, as its guard has reported.
-    :param silent_since: since when its host is unreachable, if the guard is relied on.
+    :param silent_since: since when its guarded server is unreachable.
     :param not_joined: its start has failed so far, and nothing suggests that jobs run on the server.
-    :param forecast: the id of its :class:`RowForecast`.
+    :param forecast: the id of its :class:`RowForecast`; "" while it is blocked.
     :param seen: the changes of ``unusual`` that this process saw, which no status records; the feed sets it.
     """
 
@@ -104,48 +96,40 @@ class MachineRow(_Row, frozen=True, tag="machine"):
     cluster: str
     schedule: str
     phase: str
+    word: str
     state: State
     grace: int
     drain: int
+    blocker: str = ""
+    guard_stop: int | None = None
+    back_by: int | None = None
+    back_promised: bool = False
     problems: tuple[RowProblem, ...] = ()
     wanted: bool = False
     lent: bool = False
     back: bool = False
-    since: int | None = None
     cleanup: int | None = None
-    ready: bool = False
     held: bool = False
     paused: bool = False
     disabled: bool = False
     cause: str = ""
     pinned: str = ""
-    obstacle: str = ""
     message: str = ""
-    verdict: bool | None = None
     late: str = ""
     late_since: int | None = None
-    lateness: str = ""
-    handback: tuple[int, ...] = ()
-    handback_close: int | None = None
-    handback_start: int | None = None
     handback_deadline: int | None = None
     reclaim: str = ""
     reclaim_end: int | Literal["opening"] | None = None
     reclaims: tuple[RowReclaim, ...] = ()
-    booking_lead: int = 0
     owners: Owners | None = None
     address: str = ""
     siblings: tuple[str, ...] = msgspec.field(default=(), name="other_names")
     unconfirmed: bool = msgspec.field(default=False, name="in_doubt")
-    unconfirmed_silent_since: int | None = msgspec.field(default=None, name="doubt_silent_since")
     set: str = ""
     entered: int | None = None
     held_since: int | None = None
     held_until: int | None = None
     overdue_since: int | None = None
-    due_back: int | None = None
-    guard_knows: bool = False
-    shutdown_end: int | None = None
     vacated: int | None = None
     silent_since: int | None = None
     not_joined: bool = False

@@ -2,10 +2,11 @@
 
 import { badge, count, counted, dot, h, number, sentence } from "./dom.js";
 import { answers, inWords, rest } from "./headline.js";
-import { compare, LABELS, phases, status } from "./model.js";
-import { causeOf, filterFor, problemOf, PROBLEMS, rank, silenceBehind, worstFirst } from "./problems.js";
+import { comingChanges, compare, LABELS, status } from "./model.js";
+import { causeOf, filterFor, problemOf, PROBLEMS, rank, worstFirst } from "./problems.js";
 import { href, panelHref } from "./route.js";
 import { DAY, relative } from "./time.js";
+import { countWords, LENT } from "./words.js";
 
 const LISTED = 3;
 /** As long before the end of a calendar as its controller warns. */
@@ -16,7 +17,7 @@ const withProblem = (rows, kind) => rows.filter((row) => problemOf(row, kind));
 
 /** An answer as a bar: the machines that it counts, those with a fault, and the rest. The text beside it says the same. */
 function meter({ word, n, of, faulty }) {
-  const parts = [[word === "ready" ? "up" : "off", n], ["late", faulty], ["unknown", of - n - faulty]];
+  const parts = [[word === LENT ? "up" : "off", n], ["late", faulty], ["unknown", of - n - faulty]];
   return h(
     "div.meter",
     { "aria-hidden": true },
@@ -27,7 +28,7 @@ function meter({ word, n, of, faulty }) {
 /** A link that turns a filter on, or off if it is on. */
 function chip(chosen, filter, value, label, n, tone) {
   const on = chosen[filter] === value;
-  const target = href({ phase: "", problem: "", [filter]: on ? "" : value });
+  const target = href({ word: "", phase: "", problem: "", [filter]: on ? "" : value });
   return h("a.chip", { href: target, "aria-current": on }, tone && dot(tone), label, " ", h("b", number(n)));
 }
 
@@ -46,7 +47,7 @@ export function summary(groups, chosen, view) {
       other && h("p.besides", `On other schedules: ${inWords(other)}`),
       h(
         "div.chips",
-        phases(machines).map(({ phase, n }) => chip(chosen, "phase", phase, phase, n)),
+        countWords(machines).map(({ word, n }) => chip(chosen, "word", word, sentence(word), n)),
       ),
     ),
     attention(groups, machines, chosen, view),
@@ -55,10 +56,12 @@ export function summary(groups, chosen, view) {
 }
 
 function nextChanges(groups, { zone, now }) {
+  // A wave also has the machines for which it is not the next change.
   const changes = groups.flatMap(({ schedule, machines }) =>
-    machines.filter(({ change }) => change).map((row) => ({ ...row.change, schedule, row })),
+    machines.flatMap((row) => comingChanges(row, now, LISTED).map((change) => ({ ...change, schedule, row }))),
   );
-  if (!changes.length) return h("p.calm", "No change is scheduled.");
+  const isBlocked = groups.some(({ machines }) => machines.some(({ blocker }) => blocker));
+  if (!changes.length) return h("p.calm", isBlocked ? "No change can be foreseen." : "No change is scheduled.");
   changes.sort((a, b) => a.at - b.at);
   const waves = [...Map.groupBy(changes, ({ at, up }) => `${at} ${up}`).values()].slice(0, LISTED);
   const entry = (wave) => {
@@ -81,7 +84,6 @@ function nextChanges(groups, { zone, now }) {
 /** The text of a row's worst problem. A missed time does not say why it was missed, so the next problem is added. */
 function cause(row) {
   const { problem, shownProblems } = row;
-  if (silenceBehind(row)) return silenceBehind(row).text;
   if (problem.code !== "Late") return problem.text;
   const stalled = shownProblems.find(({ reason }) => reason === "ProvisioningStalled");
   if (problem.kind === "unready") return (stalled ?? problem).text;
@@ -155,9 +157,9 @@ export function fleetTable(groups, { zone, now }) {
       h("td", h("a", { href: href({ view: "", namespace, cluster }) }, cluster || "(none)")),
       h(
         "td.now",
-        answers(machines).map((answer) => h("div", h("b", number(answer.n)), rest(answer, ["late", "not ready"]), meter(answer))),
+        answers(machines).map((answer) => h("div", h("b", number(answer.n)), rest({ ...answer, exceptions: [] }), meter(answer))),
       ),
-      h("td", h("small", phases(machines).map(({ phase, n }) => `${number(n)} ${phase}`).join(" · "))),
+      h("td", h("small", countWords(machines).map(({ word, n }) => `${number(n)} ${word}`).join(" · "))),
       problems,
       h(
         "td",
@@ -167,7 +169,7 @@ export function fleetTable(groups, { zone, now }) {
       ),
     );
   };
-  const head = [h("th", "Namespace"), h("th", "Cluster"), h("th", "Now"), h("th", "Phases")];
+  const head = [h("th", "Namespace"), h("th", "Cluster"), h("th", "Now"), h("th", "States")];
   head.push(
     PROBLEMS.map((kind) => h("th.number", LABELS[kind])),
     h("th", "Next change"),

@@ -100,7 +100,7 @@ function renderSide({ now, gaps, viewer, signedIn, contact }) {
 function renderFleet(chosen, view) {
   const groups = filtered(schedules, chosen);
   const shown = period(chosen, view.now);
-  patch($("summary"), summary(filtered(schedules, { ...chosen, phase: "", problem: "" }), chosen, view));
+  patch($("summary"), summary(filtered(schedules, { ...chosen, word: "", phase: "", problem: "" }), chosen, view));
   renderToolbar(chosen, shown, view);
 
   $("timeline").hidden = !groups.length || chosen.view === "fleet";

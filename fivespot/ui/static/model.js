@@ -1,9 +1,10 @@
 // Links and groups the rows for the views. Pure. The future of a machine comes from the server, as its forecast.
 // A capacity has the fields of a machine, and is listed with them.
 
-import { hasProblem, machineProblems, passes, problemOf, rank, scheduleProblems, silenceBehind } from "./problems.js";
+import { hasProblem, machineProblems, passes, problemOf, rank, scheduleProblems } from "./problems.js";
+import { BACK, LENT } from "./words.js";
 
-/** The first words are those of views/whereabouts.py. */
+/** For the looks of the timeline, the states of schedules, and the kinds of problems. */
 export const LABELS = {
   unknown: "Unknown",
   down: "Back",
@@ -26,18 +27,6 @@ export const LABELS = {
   reclaimed: "Reclaimed",
   margin: "Lead or lag",
 };
-const PHASES = [
-  "Active",
-  "Pending",
-  "ShuttingDown",
-  "EmergencyRemove",
-  "HandingBack",
-  "HandbackTimedOut",
-  "Error",
-  "Inactive",
-  "Disabled",
-  "Terminated",
-];
 
 export const compare = new Intl.Collator("en", { numeric: true }).compare;
 export const isActive = (schedule) => schedule.state === "active" || schedule.state === "forced-on";
@@ -48,20 +37,21 @@ export const followsSchedule = (machine) => !machine.cause && !machine.held && h
 export const isFrozen = (machine) => machine.paused && !machine.held_until;
 /** Its forecast has arrived, and its controller does not hold an old verdict of the schedule. */
 export const hasForecast = (machine) => Boolean(machine.future) && (machine.paused || !machine.held);
-export const canStart = (machine) => !machine.disabled && !problemOf(machine, "unlaunchable");
+export const canStart = (machine) => !machine.disabled && !machine.blocker && !problemOf(machine, "unlaunchable");
 
 /** As verdict_word in views/wording.py. */
 export const verdictWord = (active, reason) =>
   active ? (reason === "NotFrozen" ? "no freeze" : "active") : reason === "Frozen" ? "frozen" : "inactive";
 
 export function status(row) {
-  const { problem, state, reason, pinned } = row;
-  if (silenceBehind(row)) return { tone: problem.kind, label: "Unreachable" };
+  const { problem, state, reason, pinned, word } = row;
   if (problem) return { tone: problem.kind, label: problem.label ?? LABELS[problem.kind] };
-  if (state === "grace") return { tone: state, label: "Lent (grace)" };
+  if (word === LENT && state === "grace") return { tone: state, label: "Lent (grace)" };
+  if (word === BACK) return { tone: "down", label: pinned || LABELS.down };
+  if (word) return { tone: state, label: word[0].toUpperCase() + word.slice(1) };
   if (state === "inactive" && reason === "Frozen") return { tone: state, label: "Frozen" };
   if (state === "active" && reason === "NotFrozen") return { tone: state, label: "No freeze" };
-  return { tone: state, label: (state === "down" && pinned) || LABELS[state] };
+  return { tone: state, label: LABELS[state] };
 }
 
 /** Link machines, schedules, outlooks and forecasts, and sort them. Returns the schedules, each with its machines. */
@@ -107,25 +97,39 @@ export function assess(schedules, now) {
     for (const machine of schedule.machines) {
       machine.shownProblems = machineProblems(machine);
       machine.problem = machine.shownProblems[0];
-      machine.change = nextChange(machine, now);
+      machine.change = comingChanges(machine, now, 1)[0] ?? null;
     }
   }
 }
 
-/** When a machine comes or goes next: {at, up}; null if that is not known. */
-function nextChange(machine, now) {
-  if (machine.state === "error" || isFrozen(machine)) return null;
+/** When a machine comes and goes, as far as that is known: at most `most` times {at, up}. */
+export function comingChanges(machine, now, most) {
+  if (machine.state === "error" || isFrozen(machine)) return [];
   const inGrace = machine.state === "grace" && machine.cleanup > now;
-  if (!hasForecast(machine)) return inGrace && !machine.paused ? { at: machine.cleanup, up: false } : null;
+  if (!hasForecast(machine)) {
+    const drains = inGrace && !machine.paused && !machine.blocker;
+    return drains ? [{ at: machine.cleanup, up: false }] : [];
+  }
+  const changes = [];
   for (const { start, down, used } of machine.future.coming) {
     if (!used) continue;
-    if (start > now) return canStart(machine) ? { at: start, up: true } : null;
+    const isPresent = start <= now;
+    if (changes.length >= most || (!isPresent && !canStart(machine))) break;
     // The grace period ends without a drain if the machine is wanted again by then.
-    if (inGrace && down?.unwanted > now) return null;
-    const goes = inGrace || machine.paused ? down?.drain : down?.unwanted;
-    if (goes > now) return { at: goes, up: false };
+    if (isPresent && inGrace && down?.unwanted > now) break;
+    if (!isPresent) changes.push({ at: start, up: true });
+    const goes = isPresent && (inGrace || machine.paused) ? down?.drain : down?.unwanted;
+    if (goes > now) changes.push({ at: goes, up: false });
   }
-  return null;
+  return changes.slice(0, most);
+}
+
+/** When a server that is lent or on its way is back: {at, promised, drain}; null if that is not known. */
+export function returnOf(machine, now) {
+  if (machine.back_by) return { at: machine.back_by, promised: Boolean(machine.back_promised) };
+  if (!hasForecast(machine)) return machine.handback_deadline ? { at: machine.handback_deadline, promised: true } : null;
+  const down = machine.future.coming.findLast(({ start, used }) => used && start <= now)?.down;
+  return down ? { at: down.gone, promised: down.promised, drain: down.drain } : null;
 }
 
 function scheduleChange(schedule, now) {
@@ -141,28 +145,22 @@ export const reclaimsAhead = ({ reclaims = [] }, now) =>
   reclaims.filter(({ until }) => !(until <= now)).sort((a, b) => (a.start ?? now) - (b.start ?? now));
 
 /** The schedules and machines that pass the filters, as [{schedule, machines}]: problems first, the unused last. */
-export function filtered(schedules, { q = "", namespace, cluster, phase, problem }) {
+export function filtered(schedules, { q = "", namespace, cluster, word, phase, problem }) {
   const text = q.trim().toLowerCase();
-  const words = ({ id, address, owners }) => [id, address ?? "", ...(owners?.users ?? []), ...(owners?.groups ?? [])];
-  const named = (row) => !text || words(row).some((word) => word.toLowerCase().includes(text));
+  const names = ({ id, address, owners }) => [id, address ?? "", ...(owners?.users ?? []), ...(owners?.groups ?? [])];
+  const named = (row) => !text || names(row).some((name) => name.toLowerCase().includes(text));
   const hasChosenProblem = (row) => !problem || passes(row, problem);
+  const hasChosenState = (machine) => (!word || machine.word === word) && (!phase || machine.phase === phase);
   const groups = [];
   for (const schedule of schedules) {
     if (namespace && schedule.namespace !== namespace) continue;
     const all = named(schedule);
     const machines = schedule.machines.filter(
-      (m) => (all || named(m)) && (!cluster || m.cluster === cluster) && (!phase || m.phase === phase) && hasChosenProblem(m),
+      (m) => (all || named(m)) && (!cluster || m.cluster === cluster) && hasChosenState(m) && hasChosenProblem(m),
     );
-    if (machines.length || (all && !cluster && !phase && hasChosenProblem(schedule))) groups.push({ schedule, machines });
+    if (machines.length || (all && !cluster && !word && !phase && hasChosenProblem(schedule))) groups.push({ schedule, machines });
   }
   const worst = ({ schedule, machines }) => machines.reduce((least, m) => Math.min(least, rank(m)), rank(schedule));
   const order = new Map(groups.map((group) => [group, 2 * worst(group) + !group.machines.length]));
   return groups.sort((a, b) => order.get(a) - order.get(b));
-}
-
-/** Count machines by phase, the usual phases first. */
-export function phases(machines) {
-  const counts = new Map(PHASES.map((phase) => [phase, 0]));
-  for (const { phase } of machines) counts.set(phase, (counts.get(phase) ?? 0) + 1);
-  return [...counts].filter(([, n]) => n).map(([phase, n]) => ({ phase, n }));
 }

@@ -1,4 +1,4 @@
-// The owner's page: a card for each of the viewer's servers, and the dialog in which they take one back or keep it.
+// The owner's page: a card for each of the viewer's servers, and the dialog in which they take one back or book it.
 
 import { $, h, patch, sentence } from "./dom.js";
 import { compare, reclaimsAhead } from "./model.js";
@@ -49,7 +49,7 @@ function card({ server, state: { tone, title, note } }, viewer, view) {
       button(action, label, { "data-name": each.name, "aria-label": `${label}: ${server.name} ${words}` });
     return h(
       "li",
-      h("span.name", h("span", `Kept ${words}`), h("small", [author, each.reason].filter(Boolean).join(": "))),
+      h("span.name", h("span", `Booked ${words}`), h("small", [author, each.reason].filter(Boolean).join(": "))),
       own && viewer.actions && [change("end", "Change end"), change("undo", "Undo")],
     );
   };
@@ -116,8 +116,8 @@ function keep(server, view) {
   const remarks = offered.filter(({ remark }) => remark).map(({ start, remark }) => `${zone.date(start)}: ${remark}`);
   const notes = ["A blue line marks the days on which it would be lent.", ...remarks];
   return {
-    title: `Keep ${server.name}`,
-    confirm: "Keep it",
+    title: `Book ${server.name}`,
+    confirm: "Book it",
     fields: [
       h(
         "fieldset",
@@ -125,7 +125,7 @@ function keep(server, view) {
         h("div.days", WEEKDAYS.map((name) => h("small", { "aria-hidden": true }, name)), offered.map(cell)),
         h("div", notes.map((note) => h("p", h("small", note)))),
       ),
-      option("checkbox", "night", "yes", true, "Keep it through the following night too"),
+      option("checkbox", "night", "yes", true, "Book it for the following night too"),
     ],
     spans(form) {
       const chosen = offered.filter(({ start }) => form.getAll("day").includes(`${start}`));
@@ -139,7 +139,7 @@ function changeEnd(server, { zone, now }, { start, until }) {
   const reading = (at) => new Date((at + zone.offset(at)) * 1000).toISOString().slice(0, 16);
   const input = { type: "datetime-local", name: "until", min: reading(from), value: reading(until ?? from + DAY) };
   return {
-    title: `Change how long you keep ${server.name}`,
+    title: `Change the booking of ${server.name}`,
     confirm: "Change the end",
     fields: h("label", "Until when do you need it?", h("input", input)),
     spans(form) {
@@ -152,7 +152,7 @@ function changeEnd(server, { zone, now }, { start, until }) {
 const lendNow = (server) => ({
   title: `Lend ${server.name} now?`,
   confirm: "Lend it",
-  fields: h("p", "Without this reservation the cluster may take the server at once, so save your work first."),
+  fields: h("p", "Without this booking the cluster may take the server at once, so save your work first."),
 });
 
 const DIALOGS = { take: takeBack, keep, end: changeEnd, undo: lendNow };
@@ -211,7 +211,7 @@ function say(refusal, confirmation) {
 
 async function undo(server, { name }) {
   dialog.close();
-  say(await send(server, { end: [name] }), `The reservation of ${server.name} is undone.`);
+  say(await send(server, { end: [name] }), `The booking of ${server.name} is undone.`);
 }
 
 $("servers").addEventListener("click", ({ target }) => {
@@ -236,5 +236,5 @@ $("choice-form").addEventListener("submit", async (event) => {
   if (refusal && dialog.open) return patch($("choice-refusal"), h("p.callout.error", refusal));
   dialog.close();
   const times = add.map((span) => spanInWords(span, shown.view)).join(", and ");
-  say(refusal, `${server.name} is kept for you ${times}.`);
+  say(refusal, `${server.name} is booked for you ${times}.`);
 });

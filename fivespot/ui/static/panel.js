@@ -1,7 +1,7 @@
 // The side panel of one machine, capacity or schedule.
 
 import { badge, counted, dot, h, sentence } from "./dom.js";
-import { status, verdictWord } from "./model.js";
+import { returnOf, status, verdictWord } from "./model.js";
 import { recorded } from "./past.js";
 import { panelHref } from "./route.js";
 import { forecastOf } from "./segments.js";
@@ -55,10 +55,11 @@ function machine(row, { why, brief, tree, events, eventsNote, error }, view) {
       note(message),
     );
   const local = (text) => view.zone.text(text, view.now);
-  const further = why.remedies.filter(({ command }) => command !== brief.command);
+  const toDo = [{ advice: brief.toDo, command: brief.command }, ...brief.further].filter(({ advice }) => advice);
+  const further = why.remedies.filter(({ command }) => !toDo.some((each) => each.command === command));
   return [
     h(`div.callout.${row.problem?.kind ?? TONES[why.verdict]}`, h("b", local(brief.where)), brief.cause && h("p", local(brief.cause))),
-    section("What to do", "ul.remedies", brief.toDo ? [h("li", local(brief.toDo), brief.command && command(brief.command))] : []),
+    section("What to do", "ul.remedies", toDo.map((each) => h("li", local(each.advice), each.command && command(each.command)))),
     section("Also", "ul.remarks", brief.also.map((each) => h("li", local(each)))),
     section("What comes next", "ul.dated", brief.next.map(({ at, what }) => dated(seconds(at), view, local(what)))),
     h(
@@ -92,6 +93,7 @@ function details(row, why, view) {
       decides && badge({ tone: "active", label: "Decides" }),
       h("span.muted", name === source.name && source.resolved ? verdict : view.zone.text(state, view.now)),
     );
+  const ending = returnOf(row, view.now);
   const due = (at, ahead, past) => fact(at > view.now ? ahead : past, at && moment(at, view));
   return [
     section("Now", "dl", [
@@ -105,8 +107,8 @@ function details(row, why, view) {
       ),
       why.due.map((step) => fact("Due now", said(step))),
       fact(why.due.length ? "Then" : "State", joined(state.phase, state.reason) || "Unknown", note(state.message)),
-      due(row.handback_start, "Drain begins", "Drain was due"),
-      due(row.handback_deadline, "Due back", "Was due back"),
+      due(ending?.promised && ending.drain, "Drain begins", "Drain was due"),
+      due(ending?.promised && ending.at, "Due back", "Was due back"),
       reported && fact("Reported", joined(reported.type, reported.reason) || "Nothing", note(reported.message)),
       why.late?.status === "True" && fact("Late", why.late.reason, note(why.late.message)),
       why.also.map((each) => fact(each.type, joined(each.status, each.reason), note(each.message))),

@@ -1,6 +1,7 @@
 // Sorts the problems that the server has found into the kinds that the page filters by. Pure.
 
 import { duration, MINUTE } from "./time.js";
+import { BLOCKER, LATE, UNREACHABLE } from "./words.js";
 
 /** Time for a controller to report a change that is due. */
 const REPORT_TIMEOUT = MINUTE;
@@ -30,18 +31,22 @@ const KINDS_BY_REASON = new Map([
   ["NodeLost", { kind: "unready" }],
   ["ProvisioningStalled", { kind: "unready" }],
   ["TeardownOverdue", { kind: "error", label: "Not cleaned up" }],
+  [BLOCKER.manager, { kind: "stale", label: "Without a manager" }],
+  [BLOCKER.clusterApi, { kind: "stale", label: "Without Cluster API" }],
+  [BLOCKER.server, { label: "Cut off" }],
+  [BLOCKER.duplicate, { label: "Listed twice" }],
 ]);
+/** The reasons that an unreachable server has for that one cause. The first that it has tells of it best. */
+const OF_UNREACHABLE = [BLOCKER.server, "HostSilent", "NodeLost", "TeardownOverdue", "DeletionStalled"];
 
 const urgency = (problem) => (problem ? (problem.urgency ?? FAULT) * PROBLEMS.length + PROBLEMS.indexOf(problem.kind) : NO_RANK);
-export const isSilence = (problem) => problem.urgency === SILENT;
+const isSilence = (problem) => problem.urgency === SILENT;
 /** A deadline on which no manager has reported, and which the guard knew. Any other late return is more urgent. */
-export const lacksManager = ({ code, reason, urgency }) => code === "Late" && urgency === FAULT && !KINDS_BY_REASON.has(reason);
-/** The problem that tells of an unreachable server, if the row's worst problem is only the clean-up that hangs for that. */
-export const silenceBehind = ({ problem, shownProblems, silent_since: since }) =>
-  since && ["DeletionStalled", "TeardownOverdue"].includes(problem?.reason) && shownProblems.find(({ reason }) => reason === "HostSilent");
+const lacksManager = ({ code, reason, urgency }) => code === "Late" && urgency === FAULT && !KINDS_BY_REASON.has(reason);
 export const rank = (row) => urgency(row?.problem);
 export const worstFirst = (rows) => rows.toSorted((a, b) => rank(a) - rank(b));
 export const problemOf = (row, kind) => row.shownProblems.find((each) => each.kind === kind);
+export const isCutOff = ({ problems = [] }) => problems.some(({ reason }) => reason === BLOCKER.server);
 export const hasProblem = ({ problems = [] }, code) => problems.some((each) => each.code === code);
 
 /** The value of `problem` in an address for a kind. In addresses that people have kept, `held` and `late` stand for more. */
@@ -73,9 +78,19 @@ function kindOf(problem) {
   return KINDS_BY_REASON.get(problem.reason) ?? KINDS.get(problem.code);
 }
 
-export function machineProblems({ problems = [] }) {
-  return problems
+/** Replace the problems that an unreachable server causes by one. */
+function withOneUnreachable(problems) {
+  const telling = OF_UNREACHABLE.map((reason) => problems.find((each) => each.reason === reason)).find(Boolean);
+  if (!telling) return problems;
+  const kind = telling.reason === BLOCKER.server ? telling.kind : "warning";
+  return [{ ...telling, kind, label: "Unreachable" }, ...problems.filter(({ reason }) => !OF_UNREACHABLE.includes(reason))];
+}
+
+export function machineProblems({ problems = [], word }) {
+  const shown = problems
     .filter(({ code, severity }) => KINDS.has(code) || severity !== "note")
     .map((each) => ({ ...each, kind: each.severity, ...kindOf(each) }))
-    .sort((a, b) => urgency(a) - urgency(b));
+    // A drain that takes its course after a deadline that came unannounced is not called late.
+    .filter(({ kind }) => kind !== "late" || word === LATE);
+  return (word === UNREACHABLE ? withOneUnreachable(shown) : shown).sort((a, b) => urgency(a) - urgency(b));
 }

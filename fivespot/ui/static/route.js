@@ -2,7 +2,7 @@
 
 import { DAY, HOUR } from "./time.js";
 
-export const FILTERS = ["q", "namespace", "cluster", "phase", "problem"];
+export const FILTERS = ["q", "namespace", "cluster", "word", "phase", "problem"];
 export const ZOOMS = new Map([
   ["1h", HOUR],
   ["6h", 6 * HOUR],

@@ -2,21 +2,30 @@
 
 import { canStart, hasVerdict, isActive, hasForecast, isFrozen, LABELS, reclaimsAhead } from "./model.js";
 import { recorded } from "./past.js";
+import { BLOCKER, UNREACHABLE } from "./words.js";
 
 const HANDBACK = "Drain and removal, until the deadline";
+const BLOCKED_BY = {
+  [BLOCKER.manager]: "no manager acts",
+  [BLOCKER.schedule]: "the schedule is overdue",
+  [BLOCKER.clusterApi]: "Cluster API does not act",
+  [BLOCKER.server]: "the server does not respond",
+  [BLOCKER.duplicate]: "the server is listed twice",
+};
 
 const segment = (start, end, look, label = LABELS[look]) => ({ start, end, look, label });
 
-function lateLabel({ shownProblems, late }) {
-  const { kind, label = LABELS[kind] } = shownProblems.find(({ code }) => code === "Late");
-  return `${label}: ${late}`;
+/** The time since a row's problem Late began, unless the page does not call it late. */
+function lateness({ shownProblems, late, late_since: since, problem, word }, now) {
+  const shown = shownProblems.find(({ code }) => code === "Late") ?? (word === UNREACHABLE && problem);
+  return late && shown ? [segment(since, now, "late", `${shown.label ?? LABELS[shown.kind]}: ${late}`)] : [];
 }
 
 export function segments(row, now, gaps) {
   const planned = row.type === "schedule" ? scheduleFuture(row, now) : machineFuture(row, now);
   return [
     ...past(row, now),
-    ...(row.late ? [segment(row.late_since, now, "late", lateLabel(row))] : []),
+    ...lateness(row, now),
     ...gaps.map(([start, end]) => segment(start, end ?? now, "unknown", "Unknown: the API server was unreachable")),
     ...planned.map((each) => ({ ...each, start: Math.max(each.start, now), planned: true })),
   ].filter(({ start, end }) => end > start);
@@ -56,7 +65,9 @@ function machineFuture(machine, now) {
   if (machine.state === "error") return [unknownFrom(now, "the machine is in error")];
   if (isFrozen(machine)) return [unknownFrom(now, "the machine is paused")];
   const { end, beyond } = forecastOf(machine.parent, now);
-  const reported = [...keptByOwner(machine, now), ...reportedShutdown(machine, now)];
+  const blocked = machine.blocker && BLOCKED_BY[machine.blocker];
+  if (blocked && !machine.forecast) return [unknownFrom(now, blocked), ...bookings(machine, now), ...reportedShutdown(machine, now)];
+  const reported = [...reclaimed(machine, now), ...bookings(machine, now), ...reportedShutdown(machine, now)];
   if (!hasForecast(machine)) {
     if (machine.cause) return reported;
     const why = hasVerdict(machine.parent) ? "not computed yet" : beyond;
@@ -68,21 +79,22 @@ function machineFuture(machine, now) {
   return [...(staysDown ? [] : [unknownFrom(end, beyond)]), ...reported, ...lendings];
 }
 
-function keptByOwner(machine, now) {
+function reclaimed(machine, now) {
   const until = machine.reclaim_end === "opening" ? machine.future?.released : machine.reclaim_end;
-  const found = machine.reclaim ? [segment(now, until ?? Infinity, "down", LABELS.reclaimed)] : [];
-  for (const { start, until = Infinity, by } of reclaimsAhead(machine, now)) {
-    if (start) found.push(segment(start, until, "forced-off", by ? `Booked by ${by}` : "Booked"));
-  }
-  return found;
+  return machine.reclaim ? [segment(now, until ?? Infinity, "down", LABELS.reclaimed)] : [];
 }
 
-/** What status says of a shutdown that no forecast covers: the Machine is deleted already, or there is no forecast. */
+const bookings = (machine, now) =>
+  reclaimsAhead(machine, now)
+    .filter(({ start }) => start)
+    .map(({ start, until = Infinity, by }) => segment(start, until, "forced-off", by ? `Booked by ${by}` : "Booked"));
+
+/** A shutdown that no forecast covers: the Machine is deleted already, or there is no forecast. */
 function reportedShutdown(machine, now) {
-  const { state, cleanup = now, handback_deadline: deadline } = machine;
-  const gone = deadline ?? machine.shutdown_end;
-  const uncovered = state === "draining" || (state === "grace" && !hasForecast(machine));
-  return uncovered && gone ? shutdownSegments({ unwanted: now, drain: cleanup, gone, promised: deadline }) : [];
+  const { state, cleanup, back_by: backBy, handback_deadline: deadline } = machine;
+  if (backBy) return shutdownSegments({ unwanted: now, drain: now, gone: backBy, promised: machine.back_promised });
+  const isUncovered = state === "grace" && deadline && !hasForecast(machine);
+  return isUncovered ? shutdownSegments({ unwanted: now, drain: cleanup, gone: deadline, promised: true }) : [];
 }
 
 function lendingSegments(machine, { start, close, down, used }, knownUntil, now) {

@@ -4,6 +4,7 @@ import { answers, inWords } from "./headline.js";
 import { followsSchedule, reclaimsAhead } from "./model.js";
 import { rank, worstFirst } from "./problems.js";
 import { segments } from "./segments.js";
+import { BACK, JOINING } from "./words.js";
 
 const PROBLEM_LOOKS = ["late", "error"];
 /** The most members whose problems are drawn on the track of their set. */
@@ -12,7 +13,7 @@ const DRAWN = 20;
 const SHOWN = 3;
 
 /** The rows below a schedule, problems first: its sets, each followed by the members that it shows, and the others. */
-export function folded({ schedule, machines }, { open = "", q, phase, problem }) {
+export function folded({ schedule, machines }, { open = "", q, word, phase, problem }) {
   const opened = open.split(",").filter(Boolean);
   const [shown, all] = [machines, schedule.machines].map((each) => Map.groupBy(each, ({ set = "" }) => set));
   const sets = [...shown.keys()].filter(Boolean).map((name) => {
@@ -21,7 +22,7 @@ export function folded({ schedule, machines }, { open = "", q, phase, problem })
     // A search shows what it has found, so there a click closes the set.
     const listed = opened.includes(key);
     const toggled = (listed ? opened.filter((each) => each !== key) : [...opened, key]).join();
-    const expanded = listed !== Boolean(q || phase || problem);
+    const expanded = listed !== Boolean(q || word || phase || problem);
     const id = `${schedule.id}/set/${name}`;
     return { type: "set", id, name, parent: schedule, members, problem: members[0].problem, expanded, toggled };
   });
@@ -35,14 +36,14 @@ export function folded({ schedule, machines }, { open = "", q, phase, problem })
 /** The numbers of a set in words, and the tone of its worst member. */
 export function tally({ members, problem }) {
   const [answer] = answers(members);
-  const calm = answer.word === "back" ? "down" : members.some(({ state }) => state === "starting") ? "starting" : "up";
+  const calm = answer.word === BACK ? "down" : members.some(({ word }) => word === JOINING) ? "starting" : "up";
   return { label: inWords(answer), tone: problem?.kind ?? calm };
 }
 
 const lateTimes = ({ past }) => (past?.periods ?? []).filter(([, , , , start, handback]) => start || handback).length;
 
 /** Equal for members that the same controls and bookings keep from their schedule. */
-const plans = (member, now) => JSON.stringify([member.cause, member.held, reclaimsAhead(member, now).map(({ start, until }) => [start, until])]);
+const plans = (member, now) => JSON.stringify([member.blocker, member.cause, member.held, reclaimsAhead(member, now).map(({ start, until }) => [start, until])]);
 
 /** The track of a set: that of a member that does what most do, and below it a thin line for the problems of the others. */
 export function setSegments({ members }, now, gaps) {

@@ -1,16 +1,27 @@
 // What an owner is told of a server, and the times that their choices stand for. Pure.
 
-import { hasVerdict, isActive, hasForecast, isFrozen, reclaimsAhead } from "./model.js";
-import { hasProblem, problemOf } from "./problems.js";
+import { hasVerdict, isActive, hasForecast, isFrozen, reclaimsAhead, returnOf } from "./model.js";
+import { hasProblem, isCutOff, worstFirst } from "./problems.js";
 import { forecastOf } from "./segments.js";
 import { DAY, HOUR, zoneOf } from "./time.js";
+import { BACK, BLOCKER, LATE, NOT_CONFIRMED, NOT_REPORTED, RETURNING, UNREACHABLE, WITHOUT_CLUSTER_API, WITHOUT_MANAGER } from "./words.js";
 
 const DAYS_OFFERED = 28;
 /** From midnight, the time before which a lending has to begin to belong to the night, and the latest end of a night. */
 const MORNING = 7 * HOUR;
 const NOON = 12 * HOUR;
-const KEPT_FROM_OWNER = ["HandbackOverdue", "HeldPastClose"];
 const ASK = "Please tell the people who run the cluster.";
+/** Who does not act, in the words of somebody who knows nothing of Kubernetes. */
+const BLOCKED = {
+  [BLOCKER.manager]: "The program that lends and returns servers is not working.",
+  [BLOCKER.schedule]: "The timetable for lending is not being followed.",
+  [BLOCKER.clusterApi]: "The cluster cannot take in or release servers at the moment.",
+  [BLOCKER.server]: "The server does not respond to the cluster as it should.",
+  [BLOCKER.duplicate]: "The server is listed twice for the same hours.",
+};
+const UNKNOWN_WHERE = [WITHOUT_MANAGER, WITHOUT_CLUSTER_API, NOT_REPORTED];
+
+const sentences = (...parts) => parts.filter(Boolean).join(" ");
 
 export const owns = ({ user, groups }, { owners }) =>
   Boolean(owners?.users.includes(user) || owners?.groups.some((group) => groups.includes(group)));
@@ -41,12 +52,13 @@ function withSiblings(server, now) {
   }));
 }
 
-/** The row of the ScheduledMachine that lends the server, or is about to; its own if none does. */
+/** The row of the ScheduledMachine that lends the server, or is about to; else one that doubts its return, or its own. */
 export function holder(server, now) {
   const machines = withSiblings(server, now);
   const away = machines.filter(({ back, state }) => !back && state !== "down");
   const wanted = away.filter((each) => each.wanted);
-  return [...wanted, ...away].find(({ lent }) => lent) ?? wanted[0] ?? away[0] ?? machines[0];
+  const doubting = server.word === NOT_CONFIRMED ? worstFirst(machines.filter((each) => !each.back && hasProblem(each, "NotConfirmed"))) : [];
+  return [...wanted, ...away].find(({ lent }) => lent) ?? wanted[0] ?? away[0] ?? doubting[0] ?? machines[0];
 }
 
 /** The ScheduledMachines that may lend a server; its own if all are disabled. */
@@ -73,21 +85,10 @@ function coming(server, now) {
   return { times: found.flatMap(({ times }) => times), end: Math.min(...found.map(({ end }) => end)) };
 }
 
-/** When a server that is lent will be back: {at, promised}; null if that is not known. */
-function dueBack(server, now) {
-  const deadline = server.overdue_since ?? (server.due_back < now ? server.due_back : server.handback_deadline);
-  if (deadline) return { at: deadline, promised: true };
-  if (server.state === "grace" || !server.wanted) return server.shutdown_end ? { at: server.shutdown_end } : null;
-  const lendings = hasForecast(server) ? server.future.coming : [];
-  const present = lendings.findLast(({ start, used }) => used && start <= now);
-  if (present?.down) return { at: present.down.gone, promised: present.down.promised };
-  return server.due_back ? { at: server.due_back, promised: true } : null;
-}
-
 function nextLending(server, { zone, now }) {
   const machines = withSiblings(server, now);
   if (reclaimsAhead(machines[0], now).some(({ start = now, until }) => start <= now && !until)) {
-    return "It is not lent for as long as it is kept.";
+    return "It is not lent for as long as it is booked.";
   }
   const lending = machines.filter((each) => !isTurnedOff(each));
   if (!lending.length) return "Lending is turned off for the time being.";
@@ -102,61 +103,91 @@ function told(code, { words }, due) {
   return { title: title.replace("{due}", due), note: note.replace("{due}", due) };
 }
 
-/** What the server itself has said, as sentences that go before others; "" without a receipt. */
+/** What the server itself has said, as sentences; "" without a receipt. */
 function receipt(server, { zone, now }) {
   // A replaced ScheduledMachine keeps its last receipt, although its successor may have lent the server since.
   const [{ vacated, state }] = withSiblings(server, now).sort((one, other) => (other.vacated ?? 0) - (one.vacated ?? 0));
   if (!server.vacated) return "";
-  const cleanUp = state === "down" ? "" : "The cluster has yet to clean it up. ";
-  return `The server confirmed that it was free ${zone.plainly(vacated, now, "at")}. ${cleanUp}`;
+  const cleanUp = state !== "down" && "The cluster has yet to clean it up.";
+  return sentences(`The server confirmed that it was free ${zone.plainly(vacated, now, "at")}.`, cleanUp);
 }
 
-/** The {title, note} for a guarded server that is switched off or cut off, which needs nobody's help. */
-function silence(server, since, { zone, now }) {
-  const due = server.late === "NodeLost" && server.due_back > now ? ` by ${zone.plainly(server.due_back, now)}` : " on time";
-  return {
-    title: `Unreachable since ${zone.plainly(since, now)}`,
-    note: `It was switched off or lost its network then. Its guard was told to end the lending${due}, and needs no network for that. To check, run "fivespot-host status" on it.`,
-  };
+/** The one time that holds for a blocked server; "" if its guard's time is not known. */
+const guardSentence = ({ guard_stop: stop }, { zone, now }) =>
+  stop ? `Its guard, a script on the server, was told to end the lending ${zone.plainly(stop, now, "at")}.` : "";
+
+function late(server, view) {
+  const { title, note } = told("Late", view, view.zone.plainly(server.overdue_since ?? server.late_since, view.now, "start"));
+  return { tone: "late", title, note: sentences(BLOCKED[server.blocker], guardSentence(server, view), note), urgency: 0 };
 }
 
-/** The state of a server in plain words: {tone, title, note, urgency}. */
-export function standing(owned, view) {
+/** A guarded server that is switched off or cut off. It needs nobody's help if its guard is relied on. */
+function unreachable(server, view) {
+  const title = `Unreachable since ${view.zone.plainly(server.silent_since, view.now)}`;
+  const cause = "It was switched off or lost its network then.";
+  const guard = guardSentence(server, view);
+  if (isCutOff(server)) {
+    return { tone: "late", title, note: sentences(cause, "If it is on, the cluster cannot stop the jobs on it.", guard, ASK), urgency: 0 };
+  }
+  const check = 'To check, run "fivespot-host status" on it, or ask the people who run the cluster.';
+  return { tone: "off", title, note: sentences(cause, guard || "Its guard, a script on the server, ends the lending.", "That needs no network.", check), urgency: 2 };
+}
+
+function notKnown(server, view) {
+  const cause = BLOCKED[server.blocker] ?? "The cluster does not report on it.";
+  return { tone: "off", title: "Not known", note: sentences(cause, "Do not count on having the server.", guardSentence(server, view), ASK), urgency: 1 };
+}
+
+function notJoined({ wanted }) {
+  const note = wanted ? "The cluster has not managed to use it so far, and keeps trying." : "The cluster did not use it this time.";
+  return { tone: "off", title: "Has not joined", note: `${note} The people who run it can tell you why.`, urgency: 2 };
+}
+
+function yours(owned, server, view) {
+  const missed = hasProblem(server, "StartMissed") && "It did not join the cluster last time, or left it early.";
+  const former = hasProblem(server, "NotConfirmed") && "An earlier return, from another address, is not confirmed.";
+  const note = sentences(receipt(server, view), missed, BLOCKED[server.blocker], nextLending(owned, view), former, server.blocker && ASK);
+  return { tone: "up", title: "Yours", note, urgency: 2 };
+}
+
+/** A server that is lent, joining or on its way back, and cannot be returned as planned. */
+function stuck(server, view) {
+  const title = server.word === RETURNING ? "Its return is held up" : "Lent";
+  const guard = guardSentence(server, view) || "It is not known when it will be back.";
+  return { tone: "grace", title, note: sentences(BLOCKED[server.blocker], guard, ASK), urgency: 1 };
+}
+
+/** A server that is lent, joining or on its way back. */
+function away(server, view) {
   const { zone, now } = view;
-  const server = holder(owned, now);
-  const silentSince = owned.in_doubt && !server.lent ? owned.doubt_silent_since : server.silent_since;
-  if (silentSince && !KEPT_FROM_OWNER.includes(server.late)) {
-    return { tone: "off", ...silence(server, silentSince, view), urgency: 2 };
-  }
-  if (server.not_joined && !owned.unconfirmed && !KEPT_FROM_OWNER.includes(server.late) && !problemOf(server, "stale")) {
-    const note = server.wanted ? "The cluster has not managed to use it so far, and keeps trying." : "The cluster did not use it this time.";
-    return { tone: "off", title: "Has not joined", note, urgency: 2 };
-  }
-  const due = server.back || (owned.unconfirmed && server.state === "down") ? null : dueBack(server, now);
-  if (due?.promised ? due.at < now : server.late && !server.wanted && !server.back) {
-    const at = zone.plainly(due?.promised ? due.at : server.late_since, now, "start");
-    return { tone: "late", ...told("Late", view, at), urgency: 0 };
-  }
-  if (server.state === "unknown" || problemOf(server, "stale")) {
-    return { tone: "off", title: "Not known", note: `The cluster does not report on it. ${ASK}`, urgency: 1 };
-  }
-  if (owned.unconfirmed && !server.lent) return { tone: "late", ...told("NotConfirmed", view), urgency: 0 };
-  if (server.back) {
-    const former = hasProblem(server, "NotConfirmed") ? " An earlier return, from another address, is not confirmed." : "";
-    const missed = hasProblem(server, "StartMissed") ? "It did not join the cluster last time, or left it early. " : "";
-    const note = receipt(server, view) + missed + nextLending(owned, view) + former;
-    return { tone: "up", title: "Yours", note, urgency: 2 };
-  }
+  const due = returnOf(server, now);
   const when = due?.at > now && !server.paused && `${due.promised ? "" : "about "}${zone.plainly(due.at, now)}`;
+  if (server.blocker && !when) return stuck(server, view);
   if (when && (server.state === "error" || hasProblem(server, "HandbackAtRisk"))) {
     return { tone: "grace", ...told("HandbackAtRisk", view, when), urgency: 1 };
   }
-  if (!server.wanted && !server.paused) {
+  if (server.word === RETURNING && !server.paused) {
     const note = when ? `It will be yours by ${when}.` : "It is being cleaned up.";
     return { tone: "grace", title: "On its way back", note, urgency: 2 };
   }
   const note = server.paused ? "The people who run the cluster have paused its return." : "No end is known yet.";
   return { tone: "active", title: when ? `Lent until ${when}` : "Lent", note: when ? "" : note, urgency: 2 };
+}
+
+/** The state of a server in plain words, by the `word` and the `blocker` of its row: {tone, title, note, urgency}. */
+export function standing(owned, view) {
+  const server = holder(owned, view.now);
+  const { word, blocker } = server;
+  // A removal that hangs into the next window is no longer called late, but its owner still lacks the server.
+  const hangsSinceDeadline = word === RETURNING && blocker && server.overdue_since;
+  if (word === LATE || hangsSinceDeadline) return late(server, view);
+  if (UNKNOWN_WHERE.includes(word)) return notKnown(server, view);
+  if (word === UNREACHABLE) return unreachable(server, view);
+  if (word === NOT_CONFIRMED) return { tone: "late", ...told("NotConfirmed", view), urgency: 0 };
+  if (word === BACK) return yours(owned, server, view);
+  const isClusterAtWork = !blocker || blocker === BLOCKER.server;
+  if (server.not_joined && !owned.unconfirmed && isClusterAtWork) return notJoined(server);
+  return away(server, view);
 }
 
 /** The end for a server that is taken back now: when the present lending is over and the next would begin. */
@@ -165,7 +196,7 @@ export function nextOpening(server, now) {
   return coming.length ? Math.min(...coming.map(([opens]) => opens)) : undefined;
 }
 
-/** Whether the end of a reservation may give the server to the cluster at once. */
+/** Whether the end of a booking may give the server to the cluster at once. */
 export function keepsFromCluster(server, { start }, now) {
   const mayBeOpen = ({ parent }) => isActive(parent) || !hasVerdict(parent);
   return !(start > now) && enabledMachines(server, now).some(mayBeOpen);
@@ -210,7 +241,7 @@ function endOfNight(server, dayEnd, { zone, now }) {
   return end > dayEnd ? end : zone.instant(wallClock + MORNING);
 }
 
-/** The reservations for some days, one for each run of them. With `night`, each lasts until that night's lending ends. */
+/** The bookings for some days, one for each run of them. With `night`, each lasts until that night's lending ends. */
 export function spansOf(server, chosen, night, view) {
   const runs = [];
   for (const { start, end } of chosen) {
@@ -223,7 +254,7 @@ export function spansOf(server, chosen, night, view) {
   }));
 }
 
-/** A reservation in words, such as "from the start of Thursday until 07:00 on Friday". */
+/** A booking in words, such as "from the start of Thursday until 07:00 on Friday". */
 export function spanInWords({ start, until }, { zone, now }) {
   const oneDay = start > now && until && zone.dayNumber(until) === zone.dayNumber(start) + 1;
   if (oneDay && [start, until].every((at) => zone.parts(at).time === "00:00")) return `on ${zone.longDate(start)}`;

@@ -19,7 +19,6 @@ from fivespot.lending.health import health_of
 from fivespot.lending.problems import Code
 from fivespot.lending.status import Status
 from fivespot.runtime import Object
-from fivespot.ui.rows import row_at
 from harness import wait
 from support.rows import lending_row
 from testhosts import NAMESPACE, Distribution, Host, HostCluster
@@ -141,7 +140,7 @@ class Lending:
     def row(self):
         """Return the row from which the owner's page is drawn. It says "Yours" if ``back`` is true."""
         now = datetime.now(UTC)
-        return row_at(lending_row(Object.parse(json.dumps(self._stored()).encode()), now=now), None, now)
+        return lending_row(Object.parse(json.dumps(self._stored()).encode()), now=now)
 
     def fivespot(self, *arguments: str) -> str:
         where = ("--kubeconfig", str(self.cluster.plane.admin_kubeconfig), "--namespace", NAMESPACE)

@@ -13,7 +13,6 @@ from fivespot.runtime import Key, merge_patch
 from fivespot.testing.cluster import EmbeddedCluster
 from fivespot.testing.clusterapi.core import CLUSTERS
 from fivespot.testing.system import EmbeddedSystem
-from fivespot.ui.rows import row_at
 from support.fleet import SCHEDULED_MACHINES, SCHEDULES, add_machine, add_schedule
 from support.page import shown
 from support.rows import lending_row
@@ -126,6 +125,7 @@ async def test_a_server_is_not_back_while_a_machine_of_its_former_name_is_on_it(
 
 async def test_a_row_is_late_by_the_clock_when_no_controller_reports(night):
     await night.lend("00:00", "01:00")
-    row = await night.row(10)
-    assert not row_at(row, None, night.clock.now() + timedelta(minutes=49)).late
-    assert row_at(row, None, night.clock.now() + timedelta(minutes=55)).problems[0].code == "Late"
+    await night.row(10)
+    obj = await night.client.get(SCHEDULED_MACHINES, Key("default", "web"))
+    assert not lending_row(obj, now=night.clock.now() + timedelta(minutes=49)).late
+    assert lending_row(obj, now=night.clock.now() + timedelta(minutes=55)).problems[0].code == "Late"

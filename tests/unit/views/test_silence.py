@@ -13,7 +13,7 @@ from fivespot.controllers.scheduledmachineset import build as build_sets
 from fivespot.lending.bookings import new_reclaim
 from fivespot.lending.kinds import CAPACITIES, MACHINES, SETS
 from fivespot.runtime import Key
-from fivespot.ui.rows import row_at, schedule_row
+from fivespot.views.summaries import summarize_schedule
 from support.rows import lending_row
 from support.ui_fleet import HOURS, machine
 
@@ -88,7 +88,7 @@ class Site:
     def row_problems(self, kind, name):
         obj = self.rig.do(self.rig.client.get(kind.resource, Key(self.namespace, name)))
         schedule = self.rig.do(self.rig.client.get(HOURS, Key(self.namespace, "shift")))
-        row = row_at(lending_row(obj, kind), schedule_row(HOURS.kind, schedule), self.now())
+        row = lending_row(obj, kind, self.now(), summarize_schedule(HOURS.kind, schedule))
         return [each.code for each in row.problems]
 
     def all_problems(self):

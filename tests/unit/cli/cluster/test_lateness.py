@@ -61,8 +61,6 @@ def test_why_timeline_and_the_page_forecast_the_drain_that_then_begins(rig: Rig)
     assert [each["at"] for each in why["next"]] == [rfc3339(drain), rfc3339(close), rfc3339(close)]
     [window] = rig.json("timeline web")["machines"][0]["windows"]
     assert window.items() >= expected.items()
-    obj = rig.do(rig.client.get(SCHEDULED_MACHINES, Key(rig.namespace, "web")))
-    assert lending_row(obj).handback == (-180, -180, 0)
 
     rig.wait((drain - now(rig)).total_seconds() - 1)
     assert rig.status["phase"] == "Active"
@@ -238,7 +236,7 @@ def test_the_page_keeps_the_end_of_a_shutdown_when_its_grace_period_is_over(rig:
         rig.wait(660)
         page = rig.do(shown(rig.client, rig.namespace, "web"))
         assert page["planned"][-1]["end"] == pytest.approx(gone.timestamp(), abs=2)
-        assert f"{gone:%H:%M}" in page["standing"]["note"]
+        assert f"{gone:%H:%M}" in page["standing"]["title"] + page["standing"]["note"]
 
 
 def test_why_under_a_new_name_is_not_as_wanted_until_the_old_name_has_returned_the_server(rig: Rig) -> None:

@@ -89,7 +89,8 @@ async def test_a_mistake_shows_while_the_schedule_is_closed(fivespot_cluster, sp
         explanation = explain(await judge(client, rig.cluster.clock, KEY))
         assert shown["message"] in explanation.headline
         assert explanation.remedies
-        assert lending_row(await client.get(SCHEDULED_MACHINES, KEY)).obstacle
+        row = lending_row(await client.get(SCHEDULED_MACHINES, KEY))
+        assert "NotLaunchable" in [problem.code for problem in row.problems]
         series = f'fivespot_machines_not_launchable{{namespace="default",reason="{reason}"}} 1'
         assert series in rig.running.manager.context.metrics.render().decode()
 

@@ -1,0 +1,223 @@
+"""Keeps the rows of machines and capacities true as their objects change, and as time passes.
+
+Reading an object is the expensive part. So a review reads only those again for which one of their times has come, or
+whose schedule, duplicate or leaders have changed in a way that matters.
+"""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import Iterator
+from dataclasses import replace
+from datetime import datetime
+from typing import Any, Final, NamedTuple
+
+import msgspec
+
+from fivespot.forecast.lending import FOREVER
+from fivespot.lending.health import REPORT_TIMEOUT, Awaited
+from fivespot.lending.kinds import MACHINES, LendableKind
+from fivespot.lending.status import read_instant, value_at
+from fivespot.runtime import Clock, Head, Key, Object
+from fivespot.runtime.errors import ProtocolError
+from fivespot.runtime.objects import share
+from fivespot.ui.rows import Context, lending_id, read_lending, schedule_id, text
+from fivespot.ui.rows.lendings import Reading
+from fivespot.views.blockers import Blocker, Surroundings, guard_stop_times
+from fivespot.views.duplicates import Duplicates
+from fivespot.views.leaders import NO_LAPSE
+from fivespot.views.state_words import LATE
+from fivespot.views.summaries import ScheduleSummary, summarize_schedule
+
+from .feed import Feed, Scope
+from .machine_forecasts import MachineForecasts
+
+_CHECKS_PER_TURN: Final = 200
+"""The rows that a review checks before other tasks run."""
+
+
+class _Spec(msgspec.Struct):
+    schedule: Any = None
+
+
+class _Body(msgspec.Struct):
+    spec: _Spec = msgspec.field(default_factory=_Spec)
+
+
+_body: Final = msgspec.json.Decoder(_Body)
+
+
+class _Judged(NamedTuple):
+    """An object, and what tells whether its row still holds.
+
+    :param obj: the informer's own, not a copy.
+    :param grounds: what :func:`_grounds` returned when the row was made.
+    :param expires: the next instant at which the clock alone may change the row.
+    """
+
+    kind: LendableKind
+    obj: Object
+    schedule_id: str
+    edited: datetime
+    awaited: Awaited
+    grounds: int
+    expires: datetime | None
+
+
+class _Schedule(NamedTuple):
+    summary: ScheduleSummary
+    head: Head
+    edited: datetime
+
+
+class LendingRows:
+    """Puts the rows of machines and capacities into the feed.
+
+    Caches do not keep when an object was edited. An edit is dated by ``seen``, the time at which its version arrived.
+
+    :ivar leaders: takes effect with the next review.
+    """
+
+    def __init__(self, feed: Feed, forecasts: MachineForecasts, clock: Clock) -> None:
+        self._feed = feed
+        self._forecasts = forecasts
+        self._clock = clock
+        self._judged: dict[str, _Judged] = {}
+        self._schedules: dict[str, _Schedule] = {}
+        self._duplicates = Duplicates()
+        self.leaders = NO_LAPSE
+
+    def put(self, kind: LendableKind, obj: Object, *, seen: datetime) -> None:
+        """Take in a new or changed machine or capacity."""
+        row_id = lending_id(kind, obj.key)
+        before = self._judged.get(row_id)
+        if before is not None and _has_same_orders(before.obj.head, obj.head):
+            self._judge(kind, obj, before.schedule_id, before.edited)
+            return
+        if kind is MACHINES:
+            self._duplicates.remove(obj.key)
+        # No controller has reported on it since its creation, however long ago that was.
+        is_untouched = before is None and b'"observedGeneration"' not in obj.raw
+        created = read_instant(obj.head.creation_timestamp) if is_untouched else None
+        self._judge(kind, obj, _schedule_id_of(obj), created or seen)
+        # The index takes a third as much memory as a row, so it gets only the few machines that share a server.
+        if siblings := self._forecasts.siblings_of(row_id):
+            for each in (*siblings, row_id):
+                self._duplicates.put(self._judged[each].obj)
+            self._renew(row_id, self._clock.now())
+
+    def remove(self, row_id: str) -> None:
+        """Forget a machine or capacity."""
+        judged = self._judged.pop(row_id, None)
+        if judged is not None and judged.kind is MACHINES:
+            self._duplicates.remove(judged.obj.key)
+        self._forecasts.remove(row_id)
+        self._feed.remove(row_id)
+
+    def put_schedule(self, kind: str, obj: Object, *, seen: datetime) -> None:
+        """Take in a new or changed schedule. Its machines follow with the next review."""
+        row_id = schedule_id(kind, obj.key)
+        before = self._schedules.get(row_id)
+        edited = before.edited if before is not None and _has_same_spec(before.head, obj.head) else seen
+        self._schedules[row_id] = _Schedule(replace(summarize_schedule(kind, obj), edited=edited), obj.head, edited)
+
+    def remove_schedule(self, row_id: str) -> None:
+        """Forget a schedule."""
+        self._schedules.pop(row_id, None)
+
+    def context_of(self, key: Key) -> Context:
+        """Return what the row of a machine depends on beside its object."""
+        judged = self._judged.get(lending_id(MACHINES, key))
+        if judged is None:
+            return Context()
+        return self._context(MACHINES, key, judged.schedule_id, judged.edited, self._clock.now())
+
+    async def review(self) -> None:
+        """Make those rows anew that may no longer hold."""
+        for position, row_id in enumerate(list(self._judged)):
+            if position % _CHECKS_PER_TURN == 0:
+                await asyncio.sleep(0)
+                now = self._clock.now()
+            self._renew(row_id, now)
+
+    def _renew(self, row_id: str, now: datetime) -> None:
+        judged = self._judged.get(row_id)
+        if judged is not None and not self._holds(judged, now):
+            self._judge(judged.kind, judged.obj, judged.schedule_id, judged.edited)
+
+    def _holds(self, judged: _Judged, now: datetime) -> bool:
+        if judged.expires is not None and judged.expires <= now:
+            return False
+        context = self._context(judged.kind, judged.obj.key, judged.schedule_id, judged.edited, now)
+        return _grounds(context, judged.awaited, now) == judged.grounds
+
+    def _context(self, kind: LendableKind, key: Key, schedule_id: str, edited: datetime, now: datetime) -> Context:
+        schedule = self._schedules.get(schedule_id)
+        announced = schedule.summary.announced if schedule is not None else None
+        if kind is not MACHINES:
+            return Context(announced)
+        stale = schedule.summary.staleness(now) if schedule is not None else None
+        return Context(announced, Surroundings(self.leaders, stale, self._duplicates.of(key)), edited)
+
+    def _judge(self, kind: LendableKind, obj: Object, schedule_id: str, edited: datetime) -> None:
+        now = self._clock.now()
+        context = self._context(kind, obj.key, schedule_id, edited, now)
+        reading = read_lending(obj, kind, now, context)
+        awaited = reading.health.awaited
+        grounds, expires = _grounds(context, awaited, now), _expiry(reading, now)
+        self._judged[reading.row.id] = _Judged(kind, obj, schedule_id, edited, awaited, grounds, expires)
+        scope = Scope(obj.head.namespace, share(kind.resource.qualified))
+        row = self._forecasts.put(scope, reading.row, reading.situation, reading.binding)
+        self._feed.put(scope, row, int(now.timestamp()))
+
+
+def _schedule_id_of(obj: Object) -> str:
+    try:
+        reference = obj.decode_as(_body, truncate=True).spec.schedule
+    except ProtocolError:
+        return ""
+    key = Key(obj.key.namespace, text(value_at(reference, "name")))
+    return share(schedule_id(text(value_at(reference, "kind")), key))
+
+
+def _has_same_spec(before: Head, after: Head) -> bool:
+    return (before.uid, before.generation) == (after.uid, after.generation)
+
+
+def _has_same_orders(before: Head, after: Head) -> bool:
+    same_annotations = before.annotations == after.annotations
+    return _has_same_spec(before, after) and same_annotations and before.deleting == after.deleting
+
+
+def _grounds(context: Context, awaited: Awaited, now: datetime) -> int:
+    """Return a number that changes with what a row takes from other objects, but not with each turn of a schedule."""
+    return hash((context.around, awaited.missed(context.schedule, now)))
+
+
+def _expiry(reading: Reading, now: datetime) -> datetime | None:
+    """Return the next instant at which something is due, or at which its report is overdue."""
+    row = reading.row
+    drains_on_short_notice = reading.health.late_back and row.word != LATE and not row.blocker
+    if drains_on_short_notice:
+        return now
+    instants = (at for due in _due_times(reading, now) if due is not None for at in (due, _overdue(due)))
+    return min((at for at in instants if at >= now), default=None)
+
+
+def _overdue(due: datetime) -> datetime:
+    return min(due, FOREVER) + REPORT_TIMEOUT
+
+
+def _due_times(reading: Reading, now: datetime) -> Iterator[datetime | None]:
+    status, health, orders = reading.status, reading.health, reading.orders
+    yield from (status.handback_start, health.deadline.gone_by, health.teardown_due, orders.drain_start(status))
+    if not status.ready:
+        yield status.created
+    if not health.current or orders.ignored(status, health, now):
+        yield orders.edited
+    if orders.own.hold is not None:
+        yield orders.own.hold.until
+    for reclaim in orders.own.reclaims:
+        yield from (reclaim.start, reclaim.until)
+    if reading.row.blocker == Blocker.CLUSTER_API:
+        yield from guard_stop_times(status, health, Blocker.CLUSTER_API)
