@@ -11,7 +11,7 @@ from collections.abc import Iterator
 from dataclasses import replace
 from datetime import datetime
 
-from fivespot.api import Phase, Reason
+from fivespot.api import ConditionType, Phase, Reason
 from fivespot.contract import Resolved, Unresolved
 from fivespot.contract.reclaim import Reclaim
 from fivespot.controllers.scheduledmachine import deletion_limit, grace_period
@@ -86,7 +86,9 @@ def _schedule_events(evaluated: Evaluated, facts: Circumstances) -> Iterator[Fac
         yield Fact(Claim.OPENS_DURING_BOOKING, at, name)
     elif facts.blocker is Blocker.SERVER:
         yield Fact(Claim.OPENS_IF_IT_ANSWERS, at, name)
-    elif facts.blocker is None:
+    elif facts.blocker is None and facts.status.condition(ConditionType.START_MISSED).is_true:
+        yield Fact(Claim.OPENS_AND_RETRIES, at, name)
+    elif facts.blocker is None and not facts.status.condition(ConditionType.LAUNCHABLE).is_false:
         yield Fact(Claim.OPENS_DURING_GRACE if _in_grace_at(facts, at) else Claim.OPENS_AND_LENDS, at, name)
 
 

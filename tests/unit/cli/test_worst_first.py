@@ -137,7 +137,7 @@ def test_a_reclaim_of_a_set_is_told_once_in_plain_words_and_its_times_can_be_pas
     monkeypatch.setitem(reviews._USER, "username", "carla")
     said = lab.run("reclaim sms/lab --until 09:30 --now")
     assert HOST.findall(said) == ["lab-1", "lab-2", "lab-3"]
-    assert said.count("10 min") == 1
+    assert said.count("03:15") == 1
     assert "hook" not in said
     assert said.endswith("Europe/Berlin.\n")
     end = re.search(r"until (.{20})", said)[1]

@@ -1,0 +1,149 @@
+"""What ``why`` and ``reclaim`` say in situations that the simulation of the views does not draw."""
+
+from datetime import timedelta
+
+import pytest
+
+from fivespot.api import names
+from fivespot.controllers.scheduledmachineset import SETS
+from fivespot.runtime import ElectionSettings, Key, ManagerSettings, merge_patch
+from fivespot.runtime.objects import rfc3339_micro
+from fivespot.runtime.resources import LEASES
+from fivespot.testing.clusterapi.core import MACHINES
+from fivespot.testing.faults import Fail, Rule
+from fivespot.views.leaders import CLUSTER_API_LEASE, MANAGER_LEASE
+from support.transcript import DOCS
+from support.ui_fleet import HOURS
+
+pytestmark = pytest.mark.contract("B4.14")
+
+
+def why(lab, name="lab-1"):
+    return lab.rig.json(f"why {name}")
+
+
+def reasons(answer):
+    return [problem["reason"] for problem in answer["health"]["problems"]]
+
+
+def codes(answer):
+    return [remedy["code"] for remedy in answer["remedies"]]
+
+
+def lent(lab, *scripts):
+    lab.until(1, "18:59")
+    lab.lend(*scripts or [{}])
+    lab.until(1, "19:05")
+
+
+def leave_lease(lab, key, age=timedelta(), duration=15):
+    """Write a Lease that nobody renews, by a holder whose clock is ``age`` behind."""
+
+    async def write():
+        await lab.rig.cluster.namespace(key.namespace)
+        renewed = rfc3339_micro(lab.rig.cluster.clock.now() - age)
+        spec = {"holderIdentity": "gone", "renewTime": renewed, "leaseDurationSeconds": duration}
+        await lab.rig.client.create(LEASES, {"metadata": key._asdict(), "spec": spec})
+
+    lab.rig.do(write())
+
+
+@pytest.mark.parametrize(("lease", "reason"), [(MANAGER_LEASE, "NotReported"), (CLUSTER_API_LEASE, "ClusterAPIIdle")])
+def test_a_lease_counts_until_somebody_else_is_seen_to_act(lab, lease, reason):
+    lent(lab)
+    leave_lease(lab, lease)
+    lab.rig.wait(120)
+    assert (reasons(why(lab)), why(lab)["verdict"], "07:00" in lab.run("why lab-1")) == ([reason], "NotAsWanted", False)
+    lab.run("reclaim lab-1 --now --for 1h")
+    lab.rig.wait(60)
+    assert reasons(why(lab)) == []
+
+
+@pytest.mark.parametrize(
+    ("age", "duration"), [(timedelta(hours=1), 15), (timedelta(), 137)], ids=["slow clock", "long"]
+)
+def test_a_lease_that_only_seems_old_says_nothing(lab, age, duration):
+    lent(lab)
+    leave_lease(lab, MANAGER_LEASE, age, duration)
+    lab.rig.wait(30 if age else 200)
+    assert reasons(why(lab)) == []
+
+
+def test_the_lease_of_a_real_election_tells_that_its_manager_has_died(lab):
+    lab.rig.do(lab.manager.stop())
+    lab.until(1, "18:58")
+    lab.rig.do(lab.rig.cluster.namespace(MANAGER_LEASE.namespace))
+    election = ElectionSettings(*MANAGER_LEASE, "pod-1", names.ANNOTATION_RECONCILERS)
+    scope = lab.rig.system.manager(settings=ManagerSettings(election=election))
+    manager = lab.rig.do(scope.__aenter__())
+    lent(lab)
+    assert reasons(why(lab)) == []
+    lab.rig.do(manager.kill())
+    lab.rig.do(scope.__aexit__(None, None, None))
+    lab.rig.wait(90)
+    assert (reasons(why(lab)), codes(why(lab))[0]) == (["NotReported"], "CheckManager")
+
+
+@pytest.mark.parametrize("status", [403, 500])
+def test_without_the_leases_an_order_that_stays_unreported_tells(lab, status):
+    lent(lab)
+    lab.rig.cluster.faults.add(Rule(Fail(status), resource="leases"))
+    assert why(lab)["verdict"] == "AsWanted"
+    lab.rig.do(lab.manager.kill())
+    [answer] = lab.rig.json("reclaim lab-1 --for 3h")
+    assert (bool(answer["warning"]), answer["next"]) == (True, [])
+    lab.rig.wait(70)
+    assert (reasons(why(lab)), codes(why(lab))[:2]) == (["NotReported"], ["CheckManager", "TakeBack"])
+    assert lab.run("why lab-1") in (DOCS / "reference/why.md").read_text()
+
+
+def test_a_cluster_that_cluster_api_cannot_reach_is_not_blamed_on_the_server(lab):
+    lent(lab)
+    lab.rig.do(lab.rig.system.cluster_api.kill())
+    down = {"type": "NodeReady", "status": "Unknown", "reason": "ConnectionDown"}
+    conditions = [{**down, "lastTransitionTime": "2027-03-01T18:05:00Z"}]
+    change = merge_patch({"status": {"conditions": conditions}})
+    lab.rig.do(lab.rig.client.patch(MACHINES, Key("default", "lab-1"), change, subresource="status"))
+    lab.rig.wait(30)
+    answer = why(lab)
+    assert ("ClusterAPIIdle" in reasons(answer), codes(answer)[0]) == (True, "CheckCluster")
+    assert "CheckServer" not in codes(answer)
+
+
+@pytest.mark.parametrize("named", [{"name": "nigths"}, {"kind": "ManualSchedule"}, {"kind": "TimeBasedSchedule"}])
+def test_the_nearest_schedule_is_suggested(lab, named):
+    lab.lend({})
+    lab.rig.wait(10)
+    lab.rig.of(SETS, "lab").edit(template={"spec": {"schedule": named}})
+    lab.rig.wait(30)
+    first = why(lab)["remedies"][0]
+    assert (f"{HOURS.kind} nights" in first["problem"], first["command"].split()[-3:]) == (True, ["edit", "sms", "lab"])
+    assert first["command"] in lab.run("why lab-1")
+
+
+def test_a_close_without_notice_needs_nobody_while_its_drain_takes_its_course(lab):
+    lab.until(1, "18:59")
+    lab.lend({"deleteAfterSeconds": 900}, enforceOnHost=False)
+    lab.until(1, "19:05")
+    lab.run("override set tbss/nights --off --for 5h")
+    assert ("Nothing" in lab.run("why lab-1"), "1 on its way back" in lab.run("why sms/lab")) == (True, True)
+    lab.until(1, "19:10")
+    assert ("Nothing" in lab.run("why lab-1"), "1 late" in lab.run("why sms/lab")) == (False, True)
+
+
+def test_a_server_that_was_never_lent_has_no_time_since_which_it_is_back(lab):
+    lab.until(1, "12:00")
+    lab.lend({})
+    lab.rig.wait(10)
+    lab.rig.named("lab-1").edit(killSwitch=True)
+    lab.rig.wait(600)
+    assert "2027" not in why(lab)["headline"]
+
+
+def test_the_morning_after_a_failed_join_has_the_command_that_finds_its_cause(lab):
+    lent(lab, {"create": "Never"})
+    lab.fail_join(1, "failed to run command: Process exited with status 3")
+    lab.until(2, "08:00")
+    text = lab.run("why lab-1")
+    assert "kubectl get pods -A" in text
+    assert "fivespot confirm" in text
