@@ -17,7 +17,7 @@ from .newest import NEWEST
 from .oldest import OLDEST
 from .owners.proof import owners
 from .proof import Proof
-from .simulations import answers, handback, life, mutants, simulation
+from .simulations import answers, handback, life, mutants, simulation, truth
 from .soak.proof import soak
 from .suites import embedded, long_tests, ui
 
@@ -43,6 +43,13 @@ PROOFS = (
         "life",
         "The four guarantees hold through renames, typos, stops, outages, restores, moves and servers that fail.",
         life,
+        600.0,
+    ),
+    Proof(
+        "truth",
+        "What why, reclaim, tree, get and the web pages say of a server comes true, unless an outage had left no trace "
+        "yet. They hedge only where something is in the way, and the advice of why helps.",
+        truth,
         600.0,
     ),
     Proof(

@@ -23,6 +23,7 @@ from simulation.life_host_day import HostDay
 from simulation.mutants import MUTANTS
 from simulation.random_day import RandomDay
 from simulation.runner import TooLongError, cpu_limit, run_day, start_worker
+from simulation.truth_day import TruthDay
 
 from .case_log import CaseLog
 from .proof import REPORTS, Budget, Result, current_commit
@@ -48,6 +49,11 @@ def handback(budget: Budget) -> Result:
 def life(budget: Budget) -> Result:
     """Run days in the life of lent servers from the seed on, each also with servers that fail."""
     return _days("life", budget, _life_day)
+
+
+def truth(budget: Budget) -> Result:
+    """Run situations from the seed on, in which what the views say is held against what happens."""
+    return _days("truth", budget, _truth_day)
 
 
 def _days(name: str, budget: Budget, day: Callable[[int], tuple[int, str]]) -> Result:
@@ -107,6 +113,11 @@ def _life_day(seed: int) -> tuple[int, str]:
         return seed, f"{failure} (`./dev simulate --life --replay {seed}`)"
     failure = run_day(seed, _CPU_LIMIT, HostDay).failure
     return seed, failure and f"{failure} (`./dev simulate --hosts --replay {seed}`)"
+
+
+def _truth_day(seed: int) -> tuple[int, str]:
+    failure = run_day(seed, _CPU_LIMIT, TruthDay).failure
+    return seed, failure and f"{failure} (`./dev simulate --truth --replay {seed}`)"
 
 
 def _answer(case: Case) -> tuple[Case, str]:

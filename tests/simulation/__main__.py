@@ -16,6 +16,7 @@ from simulation.handback_day import HandbackDay
 from simulation.life_day import LifeDay
 from simulation.life_host_day import HostDay
 from simulation.runner import Day, DayResult, run_day, start_worker
+from simulation.truth_day import TruthDay
 
 DESCRIPTION: Final = """\
 Run random days of the whole system in virtual time: fivespot's managers, a simulated Cluster API, random edits by
@@ -29,11 +30,12 @@ A day follows from its seed and can be replayed. About a second of CPU time each
   ./dev simulate --handbacks                      days of machines with deadlines instead
   ./dev simulate --life                           days of renames, typos, stops, outages, restores and moves instead
   ./dev simulate --hosts                          the same on servers that fail, with and without the guard
+  ./dev simulate --truth                          situations in which what the views say is held against what happens
 
 Progress goes to standard error; each failure is one line on standard output, with the command that replays it.
 Exit code: 0 all days passed, 1 some failed, 2 wrong arguments, 130 interrupted.
 """
-_OPTIONS: Final = {None: "", HandbackDay: " --handbacks", LifeDay: " --life", HostDay: " --hosts"}
+_OPTIONS: Final = {None: "", HandbackDay: " --handbacks", LifeDay: " --life", HostDay: " --hosts", TruthDay: " --truth"}
 _PROGRESS: Final = 30.0
 """Seconds between lines of progress without a terminal."""
 
@@ -126,6 +128,9 @@ def _parser() -> argparse.ArgumentParser:
     )
     kinds.add_argument(
         "--hosts", dest="kind", action="store_const", const=HostDay, help="the same days on servers that fail"
+    )
+    kinds.add_argument(
+        "--truth", dest="kind", action="store_const", const=TruthDay, help="situations that test what the views say"
     )
     return parser
 

@@ -18,6 +18,7 @@ from simulation.handback_day import HandbackDay
 from simulation.hostile_day import HostileDay
 from simulation.life_day import LifeDay
 from simulation.random_day import RandomDay
+from simulation.truth_day import TruthDay
 
 __all__ = [
     "TEST_SEEDS",
@@ -31,7 +32,7 @@ __all__ = [
     "start_worker",
 ]
 
-Day: TypeAlias = RandomDay | HandbackDay | LifeDay
+Day: TypeAlias = RandomDay | HandbackDay | LifeDay | TruthDay
 
 TEST_SEEDS: Final = (1, 2, 3, 4, 5, 6, 9)
 """The seeds that the tests run: two for each arrangement of managers, and those that the mutants need."""

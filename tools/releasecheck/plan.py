@@ -66,6 +66,7 @@ _QUICK: Final[Stage] = (
         _proof("handback --cases 150", "proofs/simulations.py", simulated=True),
     ),
     (_proof("life --cases 150", "proofs/simulations.py", simulated=True),),
+    (_proof("truth --cases 500", "proofs/simulations.py", simulated=True),),
 )
 # Test hosts keep deadlines in real time, so the last lane yields the processor while they run.
 _ON_REAL_SERVERS: Final[Stage] = (

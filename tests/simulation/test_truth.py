@@ -1,0 +1,55 @@
+"""What the views say comes true in random situations. ``./dev prove truth`` plays more of them."""
+
+from __future__ import annotations
+
+import pytest
+
+from fivespot.lending.controls import Want
+from fivespot.views import blockers, leaders, times, whereabouts
+from fivespot.views.duplicates import Duplicates
+from fivespot.views.explanation import brief
+from fivespot.views.orders import Orders
+
+from .truth_day import TruthDay
+
+
+@pytest.mark.costly
+@pytest.mark.contract("B4.14")
+@pytest.mark.parametrize("seed", range(1, 21))
+def test_no_view_says_anything_untrue(seed):
+    TruthDay(seed).play()
+
+
+def _hide_cut_off_server(patch):
+    right = whereabouts.unreachable_since
+    patch.setattr(blockers, "_cut_off", lambda *_: None)
+    patch.setattr(
+        whereabouts,
+        "unreachable_since",
+        lambda status, health: None if health.guard and not health.guard.silent else right(status, health),
+    )
+
+
+MUTANTS = {
+    "a reclaim hides a server that is cut off": (948, _hide_cut_off_server),
+    "the guard has heard every time": (
+        467,
+        lambda patch: patch.setattr(blockers, "heard_stop_times", lambda s: {s.stop_time}),
+    ),
+    "no Lease is read": (507, lambda patch: patch.setattr(leaders, "_lapsed_since", lambda *_: None)),
+    "an order may stay unreported": (237, lambda patch: patch.setattr(Orders, "unreported", lambda *_: "")),
+    "Cluster API always acts": (1487, lambda patch: patch.setattr(blockers, "_idle_cluster_api", lambda *_: None)),
+    "a duplicate is no problem": (296, lambda patch: patch.setattr(Duplicates, "of", lambda *_: "")),
+    "a reclaim is due at the close": (381, lambda patch: patch.setattr(times, "_FOR_DEADLINE", tuple(Want))),
+    "there is always something to do": (25, lambda patch: patch.setattr(brief, "_needs_attention", lambda *_: True)),
+}
+
+
+@pytest.mark.costly
+@pytest.mark.parametrize("mutant", MUTANTS)
+def test_the_judge_notices_a_view_that_is_wrong(mutant, monkeypatch):
+    seed, mutate = MUTANTS[mutant]
+    TruthDay(seed).play()
+    mutate(monkeypatch)
+    with pytest.raises(AssertionError, match="UNTRUE"):
+        TruthDay(seed).play()

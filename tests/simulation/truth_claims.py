@@ -1,0 +1,228 @@
+"""What each fact, word and blocker of the views means, as a test of a :class:`Judge` and the fact's time.
+
+A view that states anything else fails the simulation.
+"""
+
+from __future__ import annotations
+
+from fivespot.views import state_words
+from fivespot.views.blockers import Blocker
+from fivespot.views.facts import Claim
+from fivespot.views.whereabouts import Whereabouts
+
+from .truth_plan import BYSTANDER, CLUSTER_API_DOWN, MANAGER_DOWN, OF_SERVER, RECLAIMS
+from .truth_record import EARLY, JOIN, SLACK
+
+HEDGE = "a hedge, although"
+"""Begins a truth that no outage excuses."""
+
+
+def hedge(judge, _=None):
+    """The view doubts, or asks somebody to act."""
+    return None if judge.is_troubled() else f"{HEDGE} nothing is in the way"
+
+
+def vague(judge, _=None):
+    """The view gives no exact time."""
+    return None if judge.is_troubled() or judge.has_orders() else f"{HEDGE} the time is known"
+
+
+def now(*facts):
+    return lambda judge, _: judge.now(*facts)
+
+
+def both(*tests):
+    return lambda judge, at: next(filter(None, (test(judge, at) for test in tests)), None)
+
+
+def asked_for(*acts):
+    return lambda judge, _: judge.asked_for(*acts)
+
+
+def back_by(judge, at):
+    if judge.now("runs") and not judge.now("joins"):
+        joined = judge.asked + JOIN
+        return (
+            None if at < joined + EARLY else judge.at(joined, "runs") or judge.begins("unused", at, EARLY, since=joined)
+        )
+    return judge.begins("unused", at, early=EARLY)
+
+
+def drain(judge, at):
+    return judge.drain(at)
+
+
+def lent_from(judge, at):
+    return judge.at(at + JOIN, "lent")
+
+
+def guard_stops(judge, at):
+    return judge.begins("free", at)
+
+
+def unwanted(judge, at):
+    return judge.unwanted((at or judge.asked) + SLACK)
+
+
+def closes(judge, at):
+    return judge.schedule(False, at)
+
+
+def opens(judge, at):
+    return judge.schedule(True, at)
+
+
+def _unwanted_soon(judge, _):
+    return judge.unwanted(judge.asked) and judge.unwanted(judge.asked + EARLY)
+
+
+def _back_for(judge, at):
+    return judge.begins("used", at, late=JOIN)
+
+
+def _back_at_least(judge, at):
+    # A schedule announces only its next change, so the next opening is unknown while the last hand-back is under way.
+    return (vague(judge) and judge.schedule(True, judge.asked)) or judge.begins("used", at, late=None)
+
+
+def _never_stopped(judge, _):
+    return judge.begins("free", judge.record.seen[-1][0], late=None)
+
+
+def _says_nothing_of_the_server(judge, at):
+    return None
+
+
+_KEPT = (*RECLAIMS, "booking")
+CLAIMS = {
+    Claim.LENT: both(now("runs"), vague),
+    Claim.LENT_SINCE: both(now("runs"), vague),
+    Claim.LENT_UNTIL: both(now("runs"), back_by),
+    Claim.LENT_UNTIL_DRAIN: both(now("runs"), drain),
+    Claim.LENT_AT_LEAST: both(now("runs"), hedge, lambda judge, at: judge.begins("deleted", at, late=None)),
+    Claim.STILL_LENT: now("runs"),
+    Claim.RETURNING: now("leaves"),
+    Claim.NOT_BACK: both(now("leaves", "Machine"), hedge),
+    Claim.LATE_AND_LENT: both(now("runs"), hedge),
+    Claim.LATE: both(now("leaves"), hedge),
+    Claim.BACK: both(now("free"), vague),
+    Claim.BACK_SINCE: both(now("free"), vague, lambda judge, at: judge.was("free", at)),
+    Claim.BACK_UNTIL: both(now("free"), _back_for),
+    Claim.BACK_AT_LEAST: both(now("free"), _back_at_least),
+    Claim.NEVER_LENT: both(now("free"), vague),
+    Claim.JOINING: now("joins"),
+    Claim.FAILS_TO_JOIN: both(now("joins"), hedge),
+    Claim.WAITS_TO_JOIN: now("unused"),
+    Claim.WAITS_FOR_SERVER: both(now("unused"), hedge),
+    Claim.NOT_JOINED: both(now("unused"), hedge),
+    Claim.NODE_LOST: now("silent"),
+    Claim.MUST_REJOIN: hedge,
+    Claim.UNREACHABLE: now("silent"),
+    Claim.SHARED: now("shared"),
+    Claim.NOT_CONFIRMED: hedge,
+    Claim.NO_REPORT: hedge,
+    Claim.LAST_REPORTED: hedge,
+    Claim.OVERDUE_UNREPORTED: hedge,
+    Claim.DUE_BY: back_by,
+    Claim.DUE_ABOUT: back_by,
+    Claim.AT_RISK: hedge,
+    Claim.WILL_BE_LATE: hedge,
+    Claim.UNWANTED_SINCE: both(_unwanted_soon, vague),
+    Claim.UNWANTED: both(_unwanted_soon, vague),
+    Claim.COUNTS_AS_LENT: now("runs"),
+    Claim.MAY_NOT_BE_BACK: hedge,
+    Claim.SCHEDULE_ACTIVE: lambda judge, _: judge.schedule(True, judge.asked),
+    Claim.SCHEDULE_INACTIVE: lambda judge, _: judge.schedule(False, judge.asked),
+    Claim.SCHEDULE_CLOSES: closes,
+    Claim.WINDOW_TOO_SHORT: both(closes, lambda judge, at: judge.begins("Machine", at, late=None)),
+    Claim.CLOSE_MOVED: asked_for("hours", "override on", "override off"),
+    Claim.KILL_SWITCH: asked_for("kill switch"),
+    Claim.DISABLED: asked_for("disable"),
+    Claim.LEFT_SET: asked_for("remove"),
+    Claim.DELETED: asked_for("remove"),
+    Claim.DELETION_WAITS: asked_for("remove"),
+    Claim.KEPT_BY_OWNER: _unwanted_soon,
+    Claim.KEPT_ELSEWHERE: both(asked_for("duplicate"), _unwanted_soon),
+    Claim.BOOKING_TOO_CLOSE: _unwanted_soon,
+    Claim.HELD: asked_for("hold"),
+    Claim.DELETION_HELD: asked_for("hold"),
+    Claim.REPLACED: now("leaves"),
+    Claim.SHORT_NOTICE: hedge,
+    Claim.MANAGER_IS_NEXT: lambda judge, _: "no manager runs" if judge.is_out(MANAGER_DOWN) else None,
+    Claim.REMOVAL_IS_NEXT: now("untouched"),
+    Claim.DRAINING: now("cordoned"),
+    Claim.DRAIN_WAITS: now("cordoned"),
+    Claim.REMOVAL_WAITS: now("leaves"),
+    Claim.CLEANING_UP: now("leaves"),
+    Claim.SETTING_UP: now("joins"),
+    Claim.NODE_STARTING: now("joins"),
+    Claim.BLOCKED: hedge,
+    Claim.PROBLEM: hedge,
+    Claim.HOLD_DELAYS: asked_for("hold"),
+    Claim.CUT_OFF: now("silent"),
+    Claim.GUARD_STOPS: guard_stops,
+    Claim.GUARD_WAS_TO_STOP: now("unused"),
+    Claim.GUARD_HAS_NO_TIME: _never_stopped,
+    Claim.GUARD_UNSURE: lambda judge, _: None if judge.has_orders() else f"{HEDGE} the guard's time has not changed",
+    Claim.RECEIPT: lambda judge, at: judge.was("free", at),
+    Claim.REMARK: _says_nothing_of_the_server,
+    Claim.HOLD_ENDS: lambda judge, at: judge.ends(at, "hold"),
+    Claim.GRACE_ENDS: drain,
+    Claim.GRACE_ENDS_IDLY: lambda judge, at: judge.at(at + SLACK, "Machine"),
+    Claim.DRAIN_BEGINS: drain,
+    Claim.DRAIN_MAY_BEGIN: vague,
+    Claim.DUE_BACK: lambda judge, at: judge.at(at + SLACK, "unused") and back_by(judge, at),
+    Claim.CLOSES: closes,
+    Claim.CLOSES_AND_DRAINS: both(closes, drain),
+    Claim.CLOSES_WITH_GRACE: both(closes, lambda judge, at: judge.drain(at + judge.story.grace)),
+    Claim.OPENS_AND_LENDS: both(opens, lent_from),
+    Claim.OPENS_IF_IT_ANSWERS: both(opens, hedge),
+    Claim.OPENS_AND_RETRIES: both(opens, hedge),
+    Claim.OPENS_DURING_BOOKING: both(opens, lambda judge, at: judge.at(at + JOIN, "deleted")),
+    Claim.OPENS_DURING_GRACE: both(opens, lent_from),
+    Claim.LENT_AGAIN: lent_from,
+    Claim.BOOKING_BEGINS: unwanted,
+    Claim.MUST_BE_BACK: unwanted,
+    Claim.BOOKING_ENDS: lambda judge, at: judge.ends(at, *_KEPT),
+    Claim.BOOKING_ENDS_IDLY: unwanted,
+    Claim.RECLAIM_ENDS: lambda judge, at: judge.ends(at, *_KEPT),
+    Claim.RECLAIM_ENDS_IN_GRACE: lambda judge, at: judge.ends(at, *_KEPT) or judge.at(at, "Machine"),
+}
+
+WORDS = {
+    Whereabouts.LENT: now("runs"),
+    Whereabouts.BACK: now("free"),
+    Whereabouts.JOINING: lambda judge, _: judge.now("joins") and judge.now("unused"),
+    Whereabouts.RETURNING: now("leaves", "Machine"),
+    Whereabouts.UNREACHABLE: now("silent"),
+    Whereabouts.NOT_CONFIRMED: hedge,
+    Whereabouts.USED_BY_OTHER: now("shared"),
+    Whereabouts.UNKNOWN: hedge,
+    state_words.LATE: hedge,
+    state_words.NOT_READY: both(now("joins", "silent", "unused"), hedge),
+    state_words.WITHOUT_MANAGER: lambda judge, _: BLOCKERS[Blocker.MANAGER](judge, None),
+    state_words.WITHOUT_CLUSTER_API: lambda judge, _: BLOCKERS[Blocker.CLUSTER_API](judge, None),
+}
+
+
+def _blames(*outages):
+    return lambda judge, _: None if judge.is_out(*outages) else f"{HEDGE} there is no outage of {outages}"
+
+
+def _blames_server(judge, _):
+    # A provider retries a join only after a while, and those of Cluster API go down with it.
+    outage = judge.outage
+    return None if outage is not None and outage.what != MANAGER_DOWN else f"{HEDGE} there is no fault of {OF_SERVER}"
+
+
+def _blames_duplicate(judge, _):
+    return None if judge.host != BYSTANDER and judge.story.has("duplicate") else f"{HEDGE} there is no duplicate"
+
+
+BLOCKERS = {
+    Blocker.MANAGER: _blames(MANAGER_DOWN),
+    Blocker.SCHEDULE: _blames(MANAGER_DOWN),
+    Blocker.CLUSTER_API: _blames(CLUSTER_API_DOWN),
+    Blocker.SERVER: _blames_server,
+    Blocker.DUPLICATE: _blames_duplicate,
+}

@@ -1,0 +1,228 @@
+"""Asks each view at one instant, and lists what it says as statements that a :class:`Judge` can test."""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Callable
+from datetime import datetime
+from typing import NamedTuple
+
+import click
+
+from fivespot.cli.cluster.selection import Selection
+from fivespot.cli.why.ask import WhyQuery
+from fivespot.cli.why.render import render
+from fivespot.lending.kinds import SCHEDULED_MACHINES, SETS
+from fivespot.views.blockers import Blocker
+from fivespot.views.explanation.brief import brief
+from fivespot.views.state_words import counted
+from fivespot.views.tree import whole_tree
+from support.targets import TABLE
+
+from . import truth_claims as claims
+from .truth_claims import BLOCKERS, CLAIMS, HEDGE, WORDS
+from .truth_plan import ZONE
+from .truth_record import JOIN, Reader
+
+UNKNOWN = "cannot be interpreted:"
+"""Begins a truth that no outage excuses."""
+_MOST_LINES = 6
+
+
+class Statement(NamedTuple):
+    """Something that a view has said of a host.
+
+    :param test: takes a :class:`Judge` and ``at``.
+    :param reader: None for the person who asks.
+    """
+
+    view: str
+    host: str
+    said: str
+    test: Callable
+    at: datetime | None = None
+    reader: Reader | None = None
+
+
+def _by_table(table, view, host, key, said, at=None):
+    test = table.get(key, lambda *_: f"{UNKNOWN} {key}")
+    return Statement(view, host, said, test, at and at.astimezone(ZONE))
+
+
+def _of_facts(view, host, facts):
+    return [
+        _by_table(CLAIMS, view, fact.about or host, fact.claim, f"{fact.claim.name}: {fact.what}", fact.at)
+        for fact in facts
+    ]
+
+
+def _of_word(view, host, word):
+    return _by_table(WORDS, view, host, word, f"counted as {word}")
+
+
+def _of_blocker(view, host, blocker):
+    return [_by_table(BLOCKERS, view, host, blocker, f"blocked by {Blocker(blocker).name}")] if blocker else []
+
+
+def _nothing_to_do(judge, _):
+    return judge.gets_what_is_wanted()
+
+
+def _disagreement(view, host, said, other):
+    return Statement(view, host, f"{said!r}", lambda *_: None if said == other else f"{UNKNOWN} why says {other!r}")
+
+
+async def why(session, name):
+    session.refresh()
+    [answer] = await WhyQuery(Selection((name,))).ask(session)
+    return answer
+
+
+def of_why(host, answer):
+    short, facts = brief(answer), answer.circumstances
+    said = (*short.opening.place, *short.opening.cause, *short.remarks, *answer.next)
+    lines = len(click.unstyle(render(answer, width=200)).splitlines())
+
+    def is_short(judge, _):
+        return None if lines <= _MOST_LINES or claims.vague(judge) is None else f"{HEDGE} it is healthy"
+
+    return [
+        *_of_facts("why", host, said),
+        _of_word("why", host, facts.word),
+        *_of_blocker("why", host, facts.blocker),
+        Statement("why", host, f"To do: {short.to_do}", claims.hedge if short.needed else _nothing_to_do),
+        Statement("why", host, f"{lines} lines", is_short),
+    ]
+
+
+def of_reclaim(host, outcome):
+    """The answer of ``reclaim``. Without a warning, it says that the server goes back as asked."""
+    nothing = [] if outcome.warning else [Statement("reclaim", host, "no warning", _nothing_to_do)]
+    return [*_of_facts("reclaim", host, (*outcome.place, *outcome.next)), *nothing]
+
+
+async def of_set(session, words):
+    """``why`` for the set, which has to count the hosts as ``why`` sees each."""
+    answer = await why(session, "sms/lab")
+    statements = [_disagreement("why sms", "lab-2", sorted(answer.subject.member_words), sorted(words.values()))]
+    if not answer.remedies and answer.subject.health.as_wanted:
+        statements += [Statement("why sms", host, "nothing to do", _is_as_wanted) for host in words]
+    return statements
+
+
+def _is_as_wanted(judge, _):
+    wanted = judge.story.wanted(judge.host, judge.asked)
+    if wanted is None or wanted != judge.story.wanted(judge.host, judge.asked + claims.EARLY):
+        return None
+    return judge.now("runs", "shared") if wanted else judge.now("unused")
+
+
+_TREE_STATES = {
+    "up": claims.now("runs"),
+    "grace": claims.now("Machine"),
+    "down": claims.now("unused"),
+    "starting": claims.now("joins", "unused"),
+    "draining": claims.now("leaves", "Machine"),
+}
+
+
+async def of_tree(session, words):
+    session.refresh()
+    statements, branches = [], await whole_tree(session, "default")
+    while branches:
+        branch = branches.pop()
+        branches += branch.children
+        if branch.kind == SETS.resource.kind:
+            counts = all(counted([word] * list(words.values()).count(word)) in branch.detail for word in words.values())
+            statements.append(_disagreement("tree", "lab-2", branch.detail, branch.detail if counts else words))
+        elif branch.kind == SCHEDULED_MACHINES.kind:
+            if any(problem["severity"] != "note" for problem in branch.health["problems"]):
+                statements.append(Statement("tree", branch.name, branch.detail, claims.hedge))
+            else:
+                statements.append(_by_table(_TREE_STATES, "tree", branch.name, branch.health["state"], branch.detail))
+            if branch.ok:
+                statements.append(Statement("tree", branch.name, "green", _is_as_wanted))
+    return statements
+
+
+_PHASES = {
+    "Active": claims.now("Machine", "leaves"),
+    "Pending": claims.now("joins", "unused", "leaves"),
+    "ShuttingDown": claims.now("Machine", "leaves", "shared"),
+    "EmergencyRemove": claims.now("leaves"),
+    "Error": claims.hedge,
+    **dict.fromkeys(("Inactive", "Disabled", "Terminated"), claims.now("gone")),
+}
+_WARNING_COLUMNS = ("Late", "NotConfirmed", "StartMissed", "Unreachable")
+
+
+async def _table(client, resource):
+    path = f"/apis/{resource.api_version}/namespaces/default/{resource.plural}"
+    table = json.loads(await client.raw("GET", path, headers={"Accept": TABLE}))
+    names = [column["name"] for column in table["columnDefinitions"]]
+    return [dict(zip(names, row["cells"], strict=True)) for row in table["rows"]]
+
+
+async def of_get(client):
+    rows = [row for row in await _table(client, SCHEDULED_MACHINES) if row["Phase"]]
+    [of_set] = await _table(client, SETS.resource)
+    ready = [row for row in rows if row["Ready"]]
+    too_many = None if of_set["Ready"] <= len(ready) else f"{UNKNOWN} {len(ready)} rows are ready"
+    statements = [Statement("get sms", "lab-2", f"Ready={of_set['Ready']}", lambda *_: too_many)]
+    for row in rows:
+        statements += _of_row(row)
+    return [statement._replace(reader=Reader.TABLE) for statement in statements]
+
+
+def _of_row(row):
+    def cell(column, test, at=None):
+        return Statement("get", row["Name"], f"{column}={row[column]}", test, at)
+
+    def time(column):
+        return datetime.fromisoformat(row[column]).astimezone(ZONE)
+
+    warnings = [cell(column, claims.hedge) for column in _WARNING_COLUMNS if row[column]]
+    yield from warnings
+    yield _by_table(_PHASES, "get", row["Name"], row["Phase"], f"Phase={row['Phase']}")
+    yield cell("InSchedule", lambda judge, _: judge.schedule(row["InSchedule"], judge.asked))
+    if row["Ready"] and not warnings:
+        yield cell("Ready", claims.now("runs"))
+    if row["Phase"] in ("Inactive", "Disabled", "Terminated") and not warnings:
+        yield cell("Phase", claims.now("unused"))
+    if row["FreeSince"]:
+        yield cell("FreeSince", lambda judge, at: judge.was("unused", at), time("FreeSince"))
+    if row["BackBy"] and not warnings:
+        yield cell("BackBy", _is_deadline, time("BackBy"))
+
+
+def _is_deadline(judge, at):
+    """A deadline that has passed is met. One that is to come is when people wanted the server back."""
+    if at < judge.asked - claims.SLACK:
+        return judge.now("unused")
+    return None if judge.has_orders() else claims.unwanted(judge, at)
+
+
+def of_page(view, rows, words, now):
+    """The rows of the web page. The owner's page gets the same ones from a server that reads no Lease."""
+    statements = []
+    for row in (row for row in rows.values() if row["type"] == "machine"):
+        host = row["name"]
+        statements += [_of_word(view, host, row["word"]), *_of_blocker(view, host, row.get("blocker"))]
+        statements.append(_disagreement(view, host, row["word"], words[host]))
+        times = [("guard_stop", claims.guard_stops), ("back_by", claims.back_by)]
+        said = [(name, row[name], test) for name, test in times if row.get(name, 0) > now.timestamp()]
+        if (forecast := rows.get(row.get("forecast"))) is not None:
+            said += _of_forecast(forecast["lendings"], now.timestamp())
+        statements += [Statement(view, host, name, test, datetime.fromtimestamp(at, ZONE)) for name, at, test in said]
+    return statements
+
+
+def _of_forecast(lendings, now):
+    """The end of the present lending, or else the start of the next."""
+    used = [(start, *rest[1:]) for start, close, *rest in lendings if rest or close is None]
+    for start, *end in used:
+        if start is not None and start > now:
+            return [("starts", start, lambda judge, at: judge.at(at + JOIN, "lent"))]
+        if end and end[0] > now:
+            return [("drain", end[0], claims.drain), ("gone", end[1], claims.back_by)]
+    return []
