@@ -15,7 +15,7 @@ import msgspec
 from fivespot.runtime.objects import parse_rfc3339
 
 from .calendar_end import CalendarEnd
-from .resolution import PROVIDER_NOT_READY, STATUS_ACTIVE_MISSING, Display, Resolved, Unresolved
+from .resolution import PROVIDER_NOT_READY, STATUS_ACTIVE_MISSING, Display, Resolved, Unresolved, describe_not_ready
 
 # A reason and a message may appear three times (in two conditions and in status.spotSchedule); with the time that
 # stays under 1 KiB.
@@ -111,13 +111,15 @@ def read_provider(raw: bytes, *, name: str, generation: int) -> Resolved | Unres
     if status.active is None:
         return Unresolved(
             STATUS_ACTIVE_MISSING,
-            f"{name} has no boolean status.active; its controller has not written one yet or is not running",
+            f"{name} has no boolean status.active. Its controller has not written one yet or is not running",
             display,
         )
     if status.ready not in (None, "True"):
-        says = f": {status.reason}: {status.message}" if status.message else ""
+        message = describe_not_ready(name, display)
+        if status.ready not in ("False", "Unknown"):
+            message = f"{name} is not Ready: its controller has set that condition to {status.ready} instead of True"
         close = parse_rfc3339(status.until) if status.certain and status.active and status.until else None
-        return Unresolved(PROVIDER_NOT_READY, f"{name} is not Ready ({status.ready}){says}", display, close)
+        return Unresolved(PROVIDER_NOT_READY, message, display, close)
     return Resolved(status.active, display, parse_rfc3339(status.until) if status.until else None, status.end)
 
 

@@ -29,6 +29,9 @@ UNRESOLVED_REASONS: Final = (
 # Not a resolution at all: nothing is known, so nothing is concluded.
 PROVIDER_UNREADABLE: Final = "ProviderUnreadable"
 
+FAILED_BELOW: Final = ("MemberUnresolved", "BaseUnresolved", "SourceUnresolved")
+"""Ready reasons of a schedule that is healthy itself, but lacks the verdict of another."""
+
 
 @dataclass(frozen=True, slots=True)
 class Reference:
@@ -89,6 +92,13 @@ class Unreadable:
 
 
 Resolution = Resolved | Unresolved | Unreadable
+
+
+def describe_not_ready(name: str, display: Display) -> str:
+    """Name the schedule at fault and its cause. One that only lacks another's verdict has named both already."""
+    if display.reason in FAILED_BELOW and display.message:
+        return display.message
+    return f"{name} is not Ready: {display.message or display.reason or 'it gives no cause'}"
 
 
 def kind_missing(kind: str, *, group: str, field: str) -> Unresolved:

@@ -9,7 +9,8 @@ from typing import Annotated, Any, ClassVar, Final, NamedTuple
 from pydantic import Field
 
 from fivespot.api.types import DNS_SUBDOMAIN_PATTERN, KIND_PATTERN, ApiModel
-from fivespot.contract import PROVIDER_NOT_READY, UNRESOLVED_RETRY, Reference
+from fivespot.contract import PROVIDER_NOT_READY, STATUS_ACTIVE_MISSING, UNRESOLVED_RETRY, Reference
+from fivespot.contract.resolution import describe_not_ready
 from fivespot.providers.registry import SHIPPED
 from fivespot.providers.sdk import UNREADABLE_PATIENCE, NoVerdict, Unreadable, Unresolved
 from fivespot.providers.sdk.verdict import PartialOutlook
@@ -106,27 +107,32 @@ def no_verdict(
     resolution: Unresolved | Unreadable,
     partial_outlook: PartialOutlook | None = None,
     *,
+    needed_by: str,
     foreign: bool = False,
 ) -> NoVerdict:
     """Return the failure of a schedule that depends on one without a verdict.
 
     :param name: the other schedule, in messages.
+    :param needed_by: the schedule that fails, as ``KIND/NAME``. Others pass its message on without naming it.
     :param foreign: it is in another namespace, so its texts are another tenant's and are not copied.
     """
     if isinstance(resolution, Unreadable):
         # Nothing is known about it, which is reported only if it lasts.
         return NoVerdict(
             reason,
-            resolution.why,
+            f"{resolution.why} (needed by {needed_by})",
             ready="Unknown",
             patience=UNREADABLE_PATIENCE,
             retry=UNRESOLVED_RETRY,
             doubt=partial_outlook,
         )
-    if resolution.reason != PROVIDER_NOT_READY:
-        why = f"{resolution.reason}: {resolution.message}"
+    if resolution.reason == STATUS_ACTIVE_MISSING:
+        why = resolution.message
+    elif resolution.reason != PROVIDER_NOT_READY:
+        # The mistake may be in the reference.
+        why = f"{resolution.message} (needed by {needed_by})"
     elif foreign:
         why = f"{name} is not Ready; ask its owner for the cause"
     else:
-        why = f"{name} is not Ready: {resolution.display.message or resolution.display.reason or 'it gives no cause'}"
+        why = describe_not_ready(name, resolution.display)
     return NoVerdict(reason, why, retry=UNRESOLVED_RETRY, doubt=partial_outlook)

@@ -7,18 +7,15 @@ recognised here.
 from __future__ import annotations
 
 import re
-from datetime import timedelta
 from typing import Final
 
 from fivespot.api import names
 from fivespot.lending.join_errors import with_plain_cause
-from fivespot.views.wording import length
 
 _ONLY_OUR_HOOK: Final = re.compile(
     r"[Ww]aiting for (?:pre-terminate hooks to succeed \()?hooks: "
     rf"{re.escape(names.ANNOTATION_RECEIPT_HOOK)}(?![\w,-])\)?"
 )
-_DRAIN_SECONDS: Final = re.compile(r"(?<=draining may take )(\d{1,9}) s\b")
 
 
 def plain(message: str) -> str:
@@ -28,5 +25,4 @@ def plain(message: str) -> str:
 
 def plain_but_for_errors(message: str) -> str:
     """Do as :func:`plain`, but keep a provider's error, for the one place in a view that has the details."""
-    message = _ONLY_OUR_HOOK.sub("waiting for the guard to free the server", message)
-    return _DRAIN_SECONDS.sub(lambda found: length(timedelta(seconds=int(found[1]))), message)
+    return _ONLY_OUR_HOOK.sub("waiting for the guard to free the server", message)

@@ -20,6 +20,7 @@ from functools import partial
 from typing import Any, Final, NamedTuple
 
 from fivespot.contract import DUE_PATIENCE, due_wait
+from fivespot.contract.resolution import FAILED_BELOW
 from fivespot.providers.graph import ReferenceGraph
 from fivespot.providers.references import Target, section
 from fivespot.providers.sdk import Context, NoVerdict, Resolved, Unreadable, Unresolved, Verdict
@@ -35,8 +36,6 @@ is trusted as stored, as a machine trusts it."""
 
 _SKEW: Final = timedelta(seconds=DUE_PATIENCE)
 """The most by which the clock of another writer is taken to be ahead."""
-_FAILED_BELOW: Final = ("MemberUnresolved", "BaseUnresolved", "SourceUnresolved")
-"""Ready reasons of a schedule that is healthy itself, but lacks the verdict of another."""
 _ALL_UNKNOWN: Final = constant(None)
 
 
@@ -144,7 +143,7 @@ class Members:
 
     def _member_without_verdict(self, target: Target, resolution: Unresolved | Unreadable) -> Member:
         """Build a member that gives no verdict. If only its dependencies failed, part of its future may be known."""
-        if isinstance(resolution, Unreadable) or resolution.display.reason not in _FAILED_BELOW:
+        if isinstance(resolution, Unreadable) or resolution.display.reason not in FAILED_BELOW:
             return _UNRESOLVED
         return _UNRESOLVED._replace(certain_part=self._certain_part_from_below(target) or _ALL_UNKNOWN)
 

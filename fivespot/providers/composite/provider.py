@@ -85,7 +85,8 @@ def decide(rule: Composition, at: datetime, context: Context, *, specs: Specs) -
     if state is None:
         if (failure := _missing_member(rule, outlooks, at, context)) is not None:
             lookahead.interruptible = False
-            raise no_verdict(MEMBER_UNRESOLVED, *failure, _partial_outlook(rule, by_reference, at, context))
+            partial_outlook = _partial_outlook(rule, by_reference, at, context)
+            raise no_verdict(MEMBER_UNRESOLVED, *failure, partial_outlook, needed_by=f"{KIND}/{context.name}")
         if lookahead.timed_out and context.active and context.undecided_for < _RETRIED_SECONDS:
             # The process may have been held up, which must not end a lead time.
             raise NoVerdict(MEMBER_LATE, "looking ahead took too long", patience=LATE_SECONDS, retry=2.0)

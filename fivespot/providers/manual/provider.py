@@ -77,9 +77,8 @@ def decide(spec: ManualScheduleSpec, at: datetime, context: Context, *, specs: S
         # The limits of composites do not apply to a base: beyond them, its status is all that is read.
         graph = ReferenceGraph(context.reader, root, [], cycle=BASE_CYCLE)
     if not isinstance(reading, Resolved):
-        raise no_verdict(
-            BASE_UNRESOLVED, str(target), reading, partial_outlook_of(target, graph, at, context, specs=specs)
-        )
+        partial_outlook = partial_outlook_of(target, graph, at, context, specs=specs)
+        raise no_verdict(BASE_UNRESOLVED, str(target), reading, partial_outlook, needed_by=str(root))
     verdict = follow(target, reading, graph, at, context, specs=specs)
     says = "active" if verdict.active else "inactive"
     return replace(

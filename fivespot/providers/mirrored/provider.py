@@ -71,13 +71,13 @@ def decide(spec: MirroredScheduleSpec, at: datetime, context: Context, *, specs:
     if not is_granted(context.reader, source, context.namespace):
         why = f"no ScheduleGrant allows namespace {context.namespace} to mirror {named}; ask its owner for one"
         raise NoVerdict(NOT_GRANTED, why, retry=_RETRY, status={"hops": None})
-    graph = ReferenceGraph(context.reader, Target(context.namespace, KIND, context.name), [source], cycle=MIRROR_CYCLE)
+    root = Target(context.namespace, KIND, context.name)
+    graph = ReferenceGraph(context.reader, root, [source], cycle=MIRROR_CYCLE)
     resolution = context.reader.schedule(source.namespace, source.reference, "spec.source")
     if not isinstance(resolution, Resolved):
         partial_outlook = partial_outlook_of(source, graph, at, context, specs=specs)
-        raise no_verdict(
-            SOURCE_UNRESOLVED, named, resolution, partial_outlook, foreign=source.namespace != context.namespace
-        )
+        foreign = source.namespace != context.namespace
+        raise no_verdict(SOURCE_UNRESOLVED, named, resolution, partial_outlook, needed_by=str(root), foreign=foreign)
     verdict = follow(source, resolution, graph, at, context, specs=specs)
     state = "active" if verdict.active else "inactive"
     return replace(

@@ -82,12 +82,7 @@ def test_a_base_decides_and_what_it_says_is_followed_without_a_restart(rig: Rig,
     assert held["active"] is True
     assert held["message"].startswith("TimeBasedSpotSchedule/hours is not Ready: spec.timezone")
     api.delete(*SCHEDULE, "hours", namespace)
-    eventually(
-        lambda: wait_verdict(api, namespace, "layer", "False", "BaseUnresolved")["message"].startswith(
-            "ProviderNotFound"
-        ),
-        what="the base is gone",
-    )
+    wait_verdict(api, namespace, "layer", "False", "BaseUnresolved", words="TimeBasedSpotSchedule/hours does not exist")
     api.create(schedule("hours", namespace, {"hoursOfDay": []}))
     assert wait_verdict(api, namespace, "layer", "True", "BaseInactive")["active"] is False
     # And a base of a base, through the override of the first.
@@ -105,7 +100,7 @@ def test_a_base_of_a_kind_that_comes_and_goes(rig: Rig, own_provider: Callable[.
     api, namespace = rig.api, rig.namespace
     kind = own_provider()
     api.create(manual("layer", namespace, base=base(kind.kind, "hours")))
-    missing = wait_verdict(api, namespace, "layer", "False", "BaseUnresolved", words="ProviderCRDNotInstalled: ")
+    missing = wait_verdict(api, namespace, "layer", "False", "BaseUnresolved", words="no CustomResourceDefinition")
     assert "correct spec.base.kind" in missing["message"]
     kind.install()
     kind.create(namespace, active=True)
@@ -113,7 +108,7 @@ def test_a_base_of_a_kind_that_comes_and_goes(rig: Rig, own_provider: Callable[.
     kind.ready(namespace, ready="Unknown")
     wait_verdict(api, namespace, "layer", "False", "BaseUnresolved")
     kind.status(namespace, conditions=[], active="yes")
-    wait_verdict(api, namespace, "layer", "False", "BaseUnresolved", words="StatusActiveMissing: ")
+    wait_verdict(api, namespace, "layer", "False", "BaseUnresolved", words=f"{kind.kind}/hours has no")
     kind.status(namespace, active=False)
     wait_verdict(api, namespace, "layer", "True", "BaseInactive")
     kind.remove()

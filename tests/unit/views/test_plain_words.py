@@ -28,8 +28,8 @@ BACKUP = "pre-terminate.delete.hook.machine.cluster.x-k8s.io/backup"
     ],
 )
 def test_a_known_error_gives_way_to_its_cause_except_in_the_details(error, word):
-    message = f"it did not join. The cause: {SAYS} {error}"
-    assert plain(message).startswith("it did not join. The cause: ")
+    message = f"it did not join: {SAYS} {error}"
+    assert plain(message).startswith("it did not join: ")
     assert word in plain(message)
     assert ("sudo" in plain(message)) is (word in ("sudo", "password"))
     assert "RemoteMachine" not in plain(message)
@@ -51,5 +51,5 @@ def test_unknown_errors_and_the_hooks_of_others_stay(message):
 
 
 def test_the_wait_at_our_own_hook_names_the_guard():
-    said = plain(f"draining may take 5400 s: {HOOKS.format(ANNOTATION_RECEIPT_HOOK)}")
+    said = plain(f"draining may take 1 h 30 min: {HOOKS.format(ANNOTATION_RECEIPT_HOOK)}")
     assert said == "draining may take 1 h 30 min: waiting for the guard to free the server"

@@ -7,6 +7,7 @@ from datetime import datetime
 from typing import Final
 
 from fivespot.api import names
+from fivespot.contract.durations import length_of_seconds
 from fivespot.contract.reclaim import EMERGENCY_DRAIN
 from fivespot.lending.cluster_api import EXCLUDE_DRAIN, EXCLUDE_VOLUMES, MachineView
 from fivespot.lending.controls import CAUSES, Drain, Want
@@ -133,7 +134,7 @@ def drain_message(snapshot: Snapshot, want: Want, machine: MachineView, patch: t
             cause = "the emergency" if snapshot.emergency else "the booking" if booked else "spec.handback"
             text = f"the machine is deleted; {cause} leaves no more time for draining"
     elif seconds:
-        text = f"the machine is drained and deleted; draining may take {seconds} s"
+        text = f"the machine is drained and deleted; draining may take {length_of_seconds(seconds)}"
     else:
         text = "the machine is drained and deleted; draining has no time limit"
     details = machine.deleting_message or machine.deleting_reason

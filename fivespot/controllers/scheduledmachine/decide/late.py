@@ -449,7 +449,7 @@ def _with_silent_schedule(snapshot: Snapshot, result: Timeliness) -> Timeliness:
 def _why_schedule_is_stale(snapshot: Snapshot) -> str:
     resolution = snapshot.world.resolution
     if isinstance(resolution, Unresolved):
-        return f"its schedule gives no verdict: {resolution.message}"
+        return f"its schedule gives no verdict, because {resolution.message}"
     if isinstance(resolution, Unreadable):
         return f"{snapshot.spec.schedule} cannot be read"
     if resolution.display.behind:

@@ -145,7 +145,7 @@ def _count_ended_window(snapshot: Snapshot, plan: Plan, stored: MissedWindows) -
 
 
 def _condition(reason: Reason, missed: str, cause: str) -> Condition:
-    return Condition(ConditionType.START_MISSED, "True", reason, f"{missed}. The cause: {cause}")
+    return Condition(ConditionType.START_MISSED, "True", reason, f"{missed}: {cause}")
 
 
 def _why_brief(period: Period, status: Status, problems: Mapping[Code, Problem]) -> str:

@@ -88,15 +88,23 @@ def test_the_base_says_and_its_texts_are_not_copied(on: bool) -> None:
     assert "whatever" not in verdict.message
 
 
-def test_a_base_without_a_verdict_is_reported_with_the_reason_of_the_contract_and_its_own_cause() -> None:
+def test_a_base_without_a_verdict_is_reported_with_its_own_cause() -> None:
     with pytest.raises(NoVerdict) as none:
         decided(base("b"), Others(Unresolved("ProviderNotFound", "PlayedSchedule/b does not exist")))
     assert (none.value.reason, none.value.ready, none.value.patience) == (BASE_UNRESOLVED, "False", 0)
-    assert none.value.message == "ProviderNotFound: PlayedSchedule/b does not exist"
+    assert none.value.message.startswith("PlayedSchedule/b does not exist")
+    assert "ManualSchedule/m0" in none.value.message
     failed = Unresolved("ProviderNotReady", "PlayedSchedule/b is not Ready", Display(message="the data has ended"))
     with pytest.raises(NoVerdict) as none:
         decided(base("b"), Others(failed))
     assert none.value.message == "PlayedSchedule/b is not Ready: the data has ended"
+
+
+def test_a_base_that_fails_because_of_another_schedule_gives_way_to_that_one() -> None:
+    cause = "PlayedSchedule/c is not Ready: the data has ended"
+    with pytest.raises(NoVerdict) as none:
+        decided(base("b"), Others(Unresolved("ProviderNotReady", cause, Display("MemberUnresolved", cause))))
+    assert none.value.message == cause
 
 
 def test_a_base_that_cannot_be_read_says_nothing_and_is_told_when_it_lasts() -> None:
@@ -189,7 +197,7 @@ async def test_it_follows_its_base_through_verdicts_problems_and_absence(stage: 
             await asyncio.sleep(600)
             stage.delete(PLAYED, "b")
             await asyncio.sleep(0.2)
-            assert "ProviderNotFound" in stage.status(MANUAL_SCHEDULES, "m")["conditions"][0]["message"]
+            assert "spec.base.name" in stage.status(MANUAL_SCHEDULES, "m")["conditions"][0]["message"]
             says(stage, "b", False)
             await asyncio.sleep(0.2)
             assert stage.ready(MANUAL_SCHEDULES, "m") == ("True", "BaseInactive")
@@ -209,7 +217,7 @@ async def test_a_kind_that_is_installed_later_is_followed_and_one_that_is_withdr
         async with on_stage(stage, PROVIDER):
             await asyncio.sleep(2)
             assert stage.ready(MANUAL_SCHEDULES, "m") == ("False", BASE_UNRESOLVED)
-            assert "ProviderCRDNotInstalled" in stage.status(MANUAL_SCHEDULES, "m")["conditions"][0]["message"]
+            assert "spec.base.kind" in stage.status(MANUAL_SCHEDULES, "m")["conditions"][0]["message"]
             stage.serve(PLAYED)
             says(stage, "b", True)
             await asyncio.sleep(5)
