@@ -38,7 +38,11 @@ class _Template(msgspec.Struct):
 
 class _MachineSpec(ServerFields, rename="camel"):
     schedule: Any = None
+    enabled: Any = None
     kill_switch: Any = None
+    handback: Any = None
+    graceful_shutdown_timeout: Any = None
+    node_drain_timeout: Any = None
     owners: Any = None
     template: _Template | None = None
 

@@ -11,6 +11,8 @@ from fivespot.cli.zones import in_one_zone
 from fivespot.lending.kinds import LENDABLE, MACHINES, LendableKind, ScheduleId
 from fivespot.lending.server_view import Servers, binding_of
 from fivespot.runtime import Change, ChangeType, Key, Resource
+from fivespot.views.duplicates import Duplicates
+from fivespot.views.leaders import NO_LAPSE
 from fivespot.views.plain_words import plain
 from fivespot.views.shown_problems import problem_word
 from fivespot.views.siblings import sibling_handback
@@ -18,6 +20,7 @@ from fivespot.views.summaries import (
     ClusterMachineSummary,
     LendingSummary,
     ScheduleSummary,
+    sets_with_members,
     summarize,
     summarize_cluster_machine,
     summarize_schedule,
@@ -31,6 +34,7 @@ class Board:
     :param say: receives the object of a line, and its text.
     :param local: writes an instant in the zone of the board.
     :param namespaces: whether names are shown with their namespace.
+    :ivar leaders: what the Leases said when they were last read.
     """
 
     def __init__(
@@ -44,10 +48,20 @@ class Board:
         self.machines = self.lendings[MACHINES]
         self._cluster_machines: dict[Key, ClusterMachineSummary] = {}
         self._servers = Servers()
+        self._duplicates = Duplicates()
+        self.leaders = NO_LAPSE
 
     def rows(self) -> list[LendingSummary]:
         """Return all rows. A machine's row includes an unconfirmed hand-back that another reports for its server."""
         return [self._with_sibling_handback(row) for rows in self.lendings.values() for row in rows.values()]
+
+    def rows_at(self, now: datetime) -> list[LendingSummary]:
+        """Return all rows with the health that they have at an instant, and each set with its members."""
+
+        def timed(row: LendingSummary) -> LendingSummary:
+            return row.at(now, self.schedules.get(row.schedule), self.leaders, self._duplicates.of(row.key))
+
+        return sets_with_members([timed(row) for row in self.rows()])
 
     def name(self, namespace: str, name: str) -> str:
         return f"{namespace}/{name}" if self._namespaces else name
@@ -80,10 +94,12 @@ class Board:
         if change.type is ChangeType.DELETED:
             if kind is MACHINES:
                 self._servers.remove(change.key)
+                self._duplicates.remove(change.key)
             say("gone")
             return
         if kind is MACHINES:
             self._servers.put(binding_of(change.object))
+            self._duplicates.put(change.object)
         new = rows[change.key] = summarize(kind, change.object)
         status = new.status
         if status.phase and (old is None or (old.status.phase, old.status.reason) != (status.phase, status.reason)):

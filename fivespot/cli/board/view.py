@@ -19,7 +19,9 @@ from fivespot.cli.zones import in_one_zone
 from fivespot.lending.causes import CauseKeys, grouped
 from fivespot.lending.kinds import Children, LendableKind
 from fivespot.runtime import Key
-from fivespot.views.summaries import LendingSummary, ScheduleSummary, sets_with_members, worst_first
+from fivespot.views.state_words import counted
+from fivespot.views.summaries import LendingSummary, ScheduleSummary, worst_first
+from fivespot.views.whereabouts import Whereabouts
 from fivespot.views.wording import count, natural, whose
 
 from .feed import ActivityFeed, Line
@@ -33,13 +35,14 @@ _HELD: Final = ("=", "cyan")
 _FAILED: Final = ("!", "bold red")
 _MARKS: Final = {_FINE: "lent", _OFF: "back", _MOVING: "changing", _HELD: "held", _FAILED: "with a problem"}
 """The mark and style of a row, and its meaning. Marks make the board readable without colours."""
+_MARKS_BY_WORD: Final[dict[str, tuple[str, str]]] = {Whereabouts.LENT: _FINE, Whereabouts.BACK: _OFF}
 
 _LEGEND: Final = (
     ("SCHEDULE", "says when machines are wanted; with no verdict they stay as is"),
     ("NAME", "a ScheduledMachine, or KIND/NAME of another kind; follows one schedule"),
     ("MACHINE", "the phase of its Machine in Cluster API"),
     ("NODE", "its Node, as Cluster API reports it"),
-    ("", ""),
+    ("", "   ".join(f"{sign} {meaning}" for (sign, _), meaning in _MARKS.items())),
     ("Pending", "wanted, and cannot be created yet"),
     ("Active", "its Machine exists"),
     ("ShuttingDown", "kept for the grace period, then drained and deleted"),
@@ -57,7 +60,7 @@ _WIDEST_CELL: Final = 40
 _FEED_LINES: Final = 3
 """Lines of the feed that the tables leave free."""
 _FIXED_LINES: Final = 5
-"""Two header rows, the line between the tables, the marks, and the rule above the feed."""
+"""Two header rows, the line between the tables, the totals, and the rule above the feed."""
 _PAGE: Final = 10
 _UNFOLDED: Final = 3
 """The most rows with the same state and message that are shown without being folded into one."""
@@ -157,12 +160,9 @@ class BoardView:
         page = schedules[self._page * page_size :][:page_size]
         more = f"  {len(page)} of {len(schedules)} schedules; s shows the next" if len(page) < len(schedules) else ""
 
-        # The hosts of a set have rows of their own, so the set's row would count them a second time.
-        totals = Counter(_mark(row) for row in machines if row.kind.children is not Children.MEMBERS)
         table, shown = self._machine_table(entries, max(1, rows - len(page)), wide=wide)
         part = f"{shown} of " if shown < len(machines) else ""
         noun = "machine" if len(machines) == len(self._board.machines) else "row"
-        marks = [Text.assemble(mark, f" {totals[mark]} {meaning}") for mark, meaning in _MARKS.items()]
         return [
             *_table(
                 ("  SCHEDULE", "KIND", "VERDICT", "CHANGES", "MESSAGE"),
@@ -171,7 +171,7 @@ class BoardView:
             ),
             Text(more, style="dim"),
             *table,
-            Text("  ") + Text("   ").join(marks),
+            _totals(machines),
             self._rule(f"{part}{count(len(machines), noun)}; latest changes"),
         ]
 
@@ -247,9 +247,8 @@ class BoardView:
 
     def _groups(self) -> list[list[LendingSummary]]:
         """Return all rows, the worst first. Those that would read alike are grouped."""
-        rows, keys = self._board.rows(), CauseKeys()
-        if (now := self._now) is not None:
-            rows = sets_with_members([row.at(now, self._board.schedules.get(row.schedule)) for row in rows])
+        rows = self._board.rows() if self._now is None else self._board.rows_at(self._now)
+        keys = CauseKeys()
 
         def cause(row: LendingSummary) -> Hashable:
             said = keys.of(row.key.name, row.headline, row.node)
@@ -307,9 +306,23 @@ def _mark(row: LendingSummary) -> tuple[str, str]:
         return _FAILED
     if row.paused:
         return _HELD
-    if not row.health.as_wanted:
+    edit_unreported = not row.health.current
+    hosts_on_their_way = row.kind.children is Children.MEMBERS and not row.health.as_wanted
+    if edit_unreported or hosts_on_their_way:
         return _MOVING
-    return _FINE if row.health.lent else _OFF
+    return _MARKS_BY_WORD.get(row.state_word, _MOVING)
+
+
+def _totals(rows: Sequence[LendingSummary]) -> Text:
+    """Count the rows by the words of ``why``, and then those of them that have a problem or are held."""
+    # The hosts of a set have rows of their own, so the set's row would count them a second time.
+    servers = [row for row in rows if row.kind.children is not Children.MEMBERS]
+    marks = Counter(map(_mark, servers))
+    totals = Text(f"  {counted(row.state_word for row in servers)}")
+    for mark in (_FAILED, _HELD):
+        if marks[mark]:
+            totals += Text.assemble("   ", mark, f" {marks[mark]} {_MARKS[mark]}")
+    return totals
 
 
 def _table(head: Sequence[str], rows: list[list[Text]], *, wide: bool) -> list[Text]:

@@ -20,16 +20,19 @@ from fivespot.forecast.lending import Lending, Window, decision_at, forecast_mac
 from fivespot.forecast.schedules import Schedule
 from fivespot.forecast.situation import Situation, situation_of
 from fivespot.lending.controls import HOLD, Want
-from fivespot.lending.health import health_of, with_missed_booking
+from fivespot.lending.health import health_of
 from fivespot.lending.owner_words import RETURN_CODES
 from fivespot.lending.problems import Code
 from fivespot.lending.server_view import Servers, read_binding
 from fivespot.lending.status import Status, mapping_at, text_at, value_at
 from fivespot.runtime import ConfigError, Head
 from fivespot.runtime.objects import group_of, rfc3339
+from fivespot.views.blockers import NOTHING_KNOWN, health_at
+from fivespot.views.orders import read_orders
 from fivespot.views.shown_problems import problem_line
 
 _TIMEOUTS: Final = ("spec.handback", "spec.gracefulShutdownTimeout", "spec.nodeDrainTimeout")
+_CONTRADICT_FORECAST: Final = (*RETURN_CODES, Code.START_MISSED, Code.OUT_OF_DATE, Code.BLOCKED)
 
 
 class _Group(NamedTuple):
@@ -167,7 +170,7 @@ def _group_of(body: Mapping[str, Any], situation: Situation, period: Period, now
     """Return a machine's grouping key; None if it simply follows its schedule, and so needs no table of its own."""
     status = Status(body.get("status"))
     set_name = text_at(body, "metadata", "labels", names.LABEL_SET)
-    note = "; ".join(dict.fromkeys([*_missed_times(body, situation, now), *_notes(situation, status, now)]))
+    note = "; ".join(dict.fromkeys([*_problems(body, status, now), *_notes(situation, status, now)]))
     if not (note or set_name or situation.siblings) and value_at(body, "spec", "handback") is None:
         return None
     if problems := _invalid_timeouts(body):
@@ -191,12 +194,11 @@ def _invalid_timeouts(body: Mapping[str, Any]) -> list[str]:
     return []
 
 
-def _missed_times(body: Mapping[str, Any], situation: Situation, now: datetime) -> list[str]:
-    """Describe what is late, at risk, missed or not confirmed. The table alone would suggest that all is well."""
-    status = Status(body.get("status"))
-    health = health_of(status, value_at(body, "metadata", "generation")).at(now, None)
-    health = with_missed_booking(health, status, situation.own.reclaims, now)
-    return [problem_line(problem) for problem in health.problems if problem.code in (*RETURN_CODES, Code.START_MISSED)]
+def _problems(body: Mapping[str, Any], status: Status, now: datetime) -> list[str]:
+    """Describe what is late, at risk, missed, not confirmed or blocked. The table would suggest that all is well."""
+    reported = health_of(status, value_at(body, "metadata", "generation"))
+    health = health_at(reported, status, read_orders(_head(body), body), None, NOTHING_KNOWN, now)
+    return [problem_line(problem) for problem in health.problems if problem.code in _CONTRADICT_FORECAST]
 
 
 def _notes(situation: Situation, status: Status, now: datetime) -> Iterator[str]:

@@ -22,6 +22,7 @@ from fivespot.runtime.errors import NotServedError
 from fivespot.runtime.manager.entrypoint import stop_on_signals
 from fivespot.runtime.objects import rfc3339
 from fivespot.schedule import load_zone
+from fivespot.views.leaders import NO_LAPSE, lapsed, read_leases
 from fivespot.views.wall_clock import local
 
 _FRAME: Final = 0.5
@@ -67,6 +68,7 @@ class Monitor:
             async with Cache(session.client, clock=session.client.clock, rng=system_random()) as cache:
                 informers = BoardInformers(self._board, cache, self._namespace)
                 await informers.discover(session)
+                await self._read_leases()
                 stop_on_signals(self._stop)
                 cache.spawn(self._keep_in_touch(informers), "heartbeat")
                 if self._screen:
@@ -80,6 +82,9 @@ class Monitor:
             try:
                 async with asyncio.timeout(_HEARTBEAT):
                     self._clock = await server_clock(self._session.connection)
+                    # A Lease takes a minute to lapse, but a manager that is back should show at once.
+                    if beat % _BEATS_PER_DISCOVERY == 0 or self._board.leaders != NO_LAPSE:
+                        await self._read_leases()
                 self._outage = ""
                 if beat % _BEATS_PER_DISCOVERY == 0:
                     with suppress(ApiError):
@@ -90,6 +95,11 @@ class Monitor:
             if problem != reported:
                 self._feed.note(problem or "up to date again")
                 reported = problem
+
+    async def _read_leases(self) -> None:
+        """Tell the board whether the manager or Cluster API has stopped. Only its rows show that, and lines do not."""
+        if self._screen:
+            self._board.leaders = lapsed(await read_leases(self._session.client), self._clock.now())
 
     async def _show(self, informers: BoardInformers) -> None:
         from fivespot.cli.board.view import BoardView, Frame  # noqa: PLC0415 - lines do not need rich

@@ -2,26 +2,29 @@
 
 from __future__ import annotations
 
-from collections.abc import Container, Iterator, Sequence
+from collections.abc import Container, Hashable, Iterator, Sequence
 from datetime import datetime, timedelta
 from typing import Final, Protocol
 
 from fivespot.api import ConditionType
 from fivespot.contract.late import HELD_PAST_CLOSE
 from fivespot.lending.causes import CauseKeys
-from fivespot.lending.health import NOT_UP, REPORT_TIMEOUT, OutOfDateReason, State
+from fivespot.lending.health import NOT_UP, REPORT_TIMEOUT, State
 from fivespot.lending.kinds import MACHINES, Children, LendableKind, ScheduleId
 from fivespot.lending.problems import Code, Problem, Severity
+from fivespot.lending.status import Status
 from fivespot.providers.registry import SHIPPED
 from fivespot.runtime import Object, Resource
 from fivespot.runtime.objects import rfc3339
+from fivespot.views.blockers import Blocker, blocker_of
+from fivespot.views.leaders import CLUSTER_API_LEASE, NO_LAPSE, Leaders
 from fivespot.views.orders import last_edit
 from fivespot.views.plain_words import plain
 from fivespot.views.reader import ClusterReader, list_schedules, optional_lendings, schedule_state
 from fivespot.views.shown_problems import problem_line, shown_problems
 from fivespot.views.summaries import LendingSummary, ScheduleSummary, summarize, summarize_schedule
 from fivespot.views.urgency import urgency_of
-from fivespot.views.wording import count
+from fivespot.views.wording import count, sentence
 
 from .findings import Cause, CheckResult
 from .guard import suggest_guard
@@ -41,6 +44,8 @@ _FINDINGS: Final = {
 }
 """The finding for a problem of a machine, where it has another name than the problem's code."""
 _EXPLAIN: Final = "For the cause and what to do:"
+_INTRODUCED: Final = (Code.UNREADABLE, Code.NO_VERDICT, Code.NOT_LAUNCHABLE, Code.WORKLOAD_ACCESS, Code.AT_RISK)
+"""The problems whose messages do not say what they mean for the server."""
 
 
 class Scope(Protocol):
@@ -66,18 +71,31 @@ class Scope(Protocol):
 class _SummaryReader:
     """Reads lendings beside their schedules, each of which is read once."""
 
-    def __init__(self, scope: Scope) -> None:
+    def __init__(self, scope: Scope, leaders: Leaders) -> None:
         self._scope = scope
+        self._leaders = leaders
         self._schedules: dict[ScheduleId, ScheduleSummary | None] = {}
 
     async def read(self, kind: LendableKind, obj: Object) -> LendingSummary:
         found = summarize(kind, obj)
         if found.schedule not in self._schedules:
             self._schedules[found.schedule] = (await schedule_state(self._scope.session, found.schedule)).summary
-        timed = found.at(self._scope.now, self._schedules[found.schedule])
+        timed = found.at(self._scope.now, self._schedules[found.schedule], self._leaders)
         # The check of providers reports a schedule that is overdue, once.
-        schedule_overdue = any(each.reason == OutOfDateReason.SCHEDULE for each in timed.health.problems)
-        return found.at(self._scope.now, None) if schedule_overdue else timed
+        schedule_overdue = any(each.reason == Blocker.SCHEDULE for each in timed.health.problems)
+        return found.at(self._scope.now, None, self._leaders) if schedule_overdue else timed
+
+
+async def _lapsed_cluster_api(scope: Scope, machines: Sequence[Object]) -> Leaders:
+    """Read the Lease of Cluster API. That of a manager is left to the check which knows the manager's settings."""
+    left = (await scope.session.leaders(scope.now)).cluster_api_left if machines else None
+    if left is None:
+        return NO_LAPSE
+    # If one Machine has changed since, the Lease is a leftover, also for the machines that have been quiet.
+    statuses = (Status(obj.decode(truncate=True).get("status")) for obj in machines)
+    changes = (status.condition(ConditionType.MACHINE_READY).since for status in statuses if status.created)
+    has_acted_since = any(change is not None and change > left + REPORT_TIMEOUT for change in changes)
+    return NO_LAPSE if has_acted_since else Leaders(cluster_api_left=left)
 
 
 async def check_providers(scope: Scope, result: CheckResult) -> None:
@@ -126,19 +144,14 @@ async def check_machines(scope: Scope, result: CheckResult) -> None:
     """
     machines, now = await scope.session.machines(scope.namespace), scope.now
     reclaimed: list[str] = []
-    causes, lendings = CauseKeys(), _SummaryReader(scope)
+    causes, lendings = CauseKeys(), _SummaryReader(scope, await _lapsed_cluster_api(scope, machines))
     for obj in machines:
         machine, key = await lendings.read(MACHINES, obj), obj.key
         for code, each in _machine_findings(machine, obj, scope):
             report = result.error if each.severity is Severity.ERROR else result.warning
-            advice = _EXPLAIN
-            if each.code is Code.WORKLOAD_ACCESS:
-                advice = f"Emergency reclaim, kata or edits of nodeTaints may not take effect. {advice}"
-            obstacle = _delay_cause(machine, each)
             covered = [each, *_problems_covered_by(machine, each)]
-            message_key = causes.of(key.name, f"{each.message}; {obstacle}", machine.node)
-            cause = Cause((each.code, message_key), key, min(map(urgency_of, covered)))
-            report(code, _finding_text(machine, each), advice, f"fivespot why {key}", cause=cause)
+            cause = Cause(_cause_key(machine, each, causes), key, min(map(urgency_of, covered)))
+            report(code, _finding_text(machine, each), *_advice(machine, covered), cause=cause)
         if machine.pause is not None and machine.pause.until is None:
             advice = "It does not follow its schedule, and uninstalling would hang. If the hold was forgotten:"
             result.warning("HeldForever", f"{key} is {machine.pause}", advice, f"fivespot release {key} --force")
@@ -161,6 +174,27 @@ async def check_machines(scope: Scope, result: CheckResult) -> None:
     result.summary = "; ".join([f"{count(len(machines), 'machine')}, none failed or stuck", *reclaimed])
 
 
+def _cause_key(machine: LendingSummary, problem: Problem, causes: CauseKeys) -> Hashable:
+    """Return what the problems of one fault share. An idle controller is one fault, whatever it has left undone."""
+    if problem.code is Code.OUT_OF_DATE:
+        return problem.reason
+    said = f"{problem.message}; {_delay_cause(machine, problem)}"
+    return problem.code, causes.of(machine.key.name, said, machine.node)
+
+
+def _advice(machine: LendingSummary, problems: Sequence[Problem]) -> tuple[str, str]:
+    """Return the advice and the command of the finding that tells of some problems."""
+    reasons, why = {each.reason for each in problems}, f"fivespot why {machine.key}"
+    if Blocker.CLUSTER_API in reasons:
+        advice = "No server joins or is drained until Cluster API acts. Find out why it does not:"
+        return advice, f"kubectl -n {CLUSTER_API_LEASE.namespace} get deployments,pods,leases"
+    if Blocker.MANAGER in reasons:
+        return f"Check that a manager runs, and serves that namespace (--namespaces). {_EXPLAIN}", why
+    if problems[0].code is Code.WORKLOAD_ACCESS:
+        return f"Emergency reclaim, kata or edits of nodeTaints may not take effect. {_EXPLAIN}", why
+    return _EXPLAIN, why
+
+
 def _machine_findings(machine: LendingSummary, obj: Object, scope: Scope) -> Iterator[tuple[str, Problem]]:
     """Yield each problem to report for a machine, with the code of its finding."""
     health, ready = machine.health, machine.status.condition(ConditionType.READY)
@@ -169,7 +203,7 @@ def _machine_findings(machine: LendingSummary, obj: Object, scope: Scope) -> Ite
     since = ready.since or scope.now
     overdue = scope.up_within is not None and scope.now - since >= scope.up_within
     if health.state is State.STARTING and overdue and not explained:
-        message = f"not ready since {rfc3339(since)}: {plain(machine.status.message)}"
+        message = f"it has not been ready since {rfc3339(since)}: {plain(machine.status.message)}"
         yield "MachineStuck", Problem(Code.FAILED, ready.reason, message)
         problems = [each for each in problems if each.code is not Code.PENDING]
     for each in problems:
@@ -189,15 +223,25 @@ def _worth_reporting(lending: LendingSummary, obj: Object) -> list[Problem]:
 
 
 def _finding_text(lending: LendingSummary, problem: Problem) -> str:
-    now = f"; now: {obstacle}" if (obstacle := _delay_cause(lending, problem)) else ""
+    """Say where the server is in the word of ``why``, what is wrong, and what delays it, in a sentence each."""
     subject = f"{lending.path} ({lending.whose})" if lending.whose else lending.path
-    return f"{subject} is {lending.status.phase} ({problem.reason}): {problem_line(problem)}{now}"
+    fault = problem_line(problem) if problem.code in _INTRODUCED else problem.message
+    said = (sentence(text) for text in (fault, _delay_cause(lending, problem)) if text)
+    return " ".join((f"{subject} is {lending.state_word}.", *said))
+
+
+def _blocking(lending: LendingSummary) -> Problem | None:
+    return lending.health.problem(Code.OUT_OF_DATE) or lending.health.problem(Code.BLOCKED)
 
 
 def _delay_cause(lending: LendingSummary, problem: Problem) -> str:
     """Return what delays a late object. Its problem only names the missed time, which all hosts of a schedule share."""
     health = lending.health
-    if problem.code is not Code.LATE or health.is_unreachable_node(problem) or health.stalled_join_behind(problem):
+    if problem.code is not Code.LATE:
+        return ""
+    if (blocking := _blocking(lending)) is not None:
+        return blocking.message
+    if health.is_unreachable_node(problem) or health.stalled_join_behind(problem):
         return ""
     if problem.guard_knew and lending.status.ready:
         # That it is up is the manager's last report, and probably no longer true.
@@ -206,13 +250,19 @@ def _delay_cause(lending: LendingSummary, problem: Problem) -> str:
     if held and problem.reason == HELD_PAST_CLOSE:
         return held.message
     failure = health.problem(Code.FAILED)
-    return plain(failure.message if failure else lending.status.message)
+    report = plain(failure.message if failure else lending.status.message)
+    is_stale = blocker_of(lending.status, health) is Blocker.MANAGER
+    return f"the last report was that {report}" if report and is_stale else report
 
 
 def _problems_covered_by(lending: LendingSummary, late: Problem) -> list[Problem]:
-    """Return the failure that the finding of a late object already quotes, if there is one."""
+    """Return the blocker or the failure that the finding of a late object already quotes, if there is one."""
+    if not _delay_cause(lending, late):
+        return []
+    if (blocking := _blocking(lending)) is not None:
+        return [blocking]
     quotes_hold = late.reason == HELD_PAST_CLOSE and lending.paused
-    if quotes_hold or not _delay_cause(lending, late):
+    if quotes_hold:
         return []
     return [each for each in lending.health.distinct_problems if each.code is Code.FAILED]
 

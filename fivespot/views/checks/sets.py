@@ -11,6 +11,7 @@ from fivespot.lending.problems import REMARKS
 from fivespot.runtime import Key, Object
 from fivespot.views.reader import set_of
 from fivespot.views.summaries import LendingSummary
+from fivespot.views.wording import sentence
 
 from .findings import Cause, CheckResult
 
@@ -22,7 +23,7 @@ def check_set(found: LendingSummary, result: CheckResult) -> None:
         if note.reason in (*REMARKS, Reason.MEMBER_REFUSED, Reason.MEMBER_NAME_TAKEN, Reason.WAITING_FOR_BOOKING):
             report = result.warning if note.reason in REMARKS else result.error
             cause = Cause((path, causes.of(note.name, note.message)), Key(found.key.namespace, note.name))
-            problem = f"{path}: {note.name} ({note.reason}): {note.message}"
+            problem = f"{path} reports on its host {note.name}. {sentence(note.message)}"
             report(note.reason, problem, "For all its hosts:", f"fivespot why {path}", cause=cause)
 
 

@@ -35,7 +35,7 @@ grace:
   why: exit=1 NotAsWanted ScheduleInactive
   tree: ShuttingDown not-ok
   doctor: exit=0
-  top: changing
+  top: lent
   report: activations=1
   ui: grace
 draining:
@@ -75,7 +75,7 @@ reclaimed-in-grace:
   why: exit=1 NotAsWanted Reclaimed
   tree: ShuttingDown not-ok
   doctor: exit=0
-  top: changing
+  top: lent
   report: activations=1
   ui: grace
 being-deleted:

@@ -224,7 +224,7 @@ def test_doctor_groups_hosts_that_miss_one_deadline_by_what_keeps_them(rig: Rig)
     late = [each for each in check["findings"] if each["code"] == "HandbackLate"]
     groups = [[path.partition("/")[2] for path in (each["problem"].split()[0], *each["also"])] for each in late]
     assert groups == [["slow-1", "slow-2"], ["web"]]
-    assert plain(rig.named("slow-1").status["message"]) in late[0]["problem"]
+    assert plain(rig.named("slow-1").status["message"]).lower() in late[0]["problem"].lower()
 
 
 @pytest.mark.costly

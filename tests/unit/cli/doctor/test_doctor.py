@@ -224,6 +224,6 @@ def test_a_machine_that_is_late_because_its_provider_has_stalled_is_one_finding(
     [check] = rig.json(f"doctor -n {rig.namespace} --check machines")["checks"]
     [finding] = check["findings"]
     assert (finding["code"], rig.state("Stalled")) == ("HandbackLate", ("True", "DeletionStalled"))
-    assert rig.status["message"] in finding["problem"]
+    assert rig.status["message"].lower() in finding["problem"].lower()
     rig.of(rig.infrastructure).edit(delete="Succeed")
     rig.wait(600)
