@@ -168,7 +168,7 @@ def describe_unconfirmed(handback: UnconfirmedHandback) -> str:
     why = "its guard sent no receipt" if handback.reason == Reason.NO_RECEIPT else "its node was not Ready"
     if handback.join_broke_off:
         why = "its join broke off, and no Node had registered"
-    return f"jobs may still run on {server}: {why} at the hand-back of {rfc3339(handback.since)}"
+    return f"jobs may still run on {server}: {why} at {rfc3339(handback.since)}"
 
 
 def with_inherited(known: Host, inherited: tuple[UnconfirmedHandback, ...]) -> Host:

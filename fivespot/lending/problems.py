@@ -16,6 +16,7 @@ from fivespot.contract import (
     PROVIDER_UNREADABLE,
     STATUS_ACTIVE_MISSING,
 )
+from fivespot.runtime.objects import rfc3339
 
 from .join_errors import JoinError, read_join_error
 from .status import HostCounts, StatedCondition, Status
@@ -149,6 +150,11 @@ def _waits(status: Status) -> Iterator[Problem]:
         yield _from(Code.HELD, ready)
     elif status.phase == Phase.PENDING and not ready.is_true and ready.reason != Reason.WAITING_FOR_TURN:
         yield Problem(Code.PENDING, ready.reason, status.message, ready.since)
+
+
+def describe_risk(cause: str, deadline: datetime | None) -> str:
+    """Put the deadline before the message of ``HandbackAtRisk``, for a reader who sees nothing else."""
+    return cause if deadline is None else f"the machine may not be gone by {rfc3339(deadline)}: {cause}"
 
 
 def lacks_target(status: Status) -> bool:

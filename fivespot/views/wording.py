@@ -83,18 +83,6 @@ def count(number: int, noun: str) -> str:
     return f"{number} {noun}{'' if number == 1 else 's'}"
 
 
-def length(span: timedelta) -> str:
-    """Write a duration: ``24 h``, ``10 h 30 min``, ``45 min``, ``1 h 0 min 10 s``."""
-    seconds = round(span.total_seconds())
-    hours, minutes, rest = seconds // 3600, seconds // 60 % 60, seconds % 60
-    parts = [f"{hours} h"] if hours else []
-    if minutes or (hours and rest):
-        parts.append(f"{minutes} min")
-    if rest:
-        parts.append(f"{rest} s")
-    return " ".join(parts) or "0 h"
-
-
 def natural(names: Iterable[str]) -> list[tuple[list[str | int], str]]:
     """Return the key by which a namespace and name, or the like, sort as people count: server-4 before server-39."""
     return [([int(part) if odd % 2 else part for odd, part in enumerate(_DIGITS.split(name))], name) for name in names]

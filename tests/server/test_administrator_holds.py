@@ -109,7 +109,8 @@ def test_an_annotation_on_the_lease_stops_everything_but_the_kill_switch(plane: 
             one.create(gracefulShutdownTimeout="0s")
             one.wait_made()
         plane.kubectl(*annotate, "5spot.finos.org/stop=fire in hall 2")
-        words = "stopped by annotation 5spot.finos.org/stop on Lease 5spot-system/5spot-leader: fire in hall 2"
+        lease = "Lease 5spot-system/5spot-leader"
+        words = f"creation and deletion are stopped by annotation 5spot.finos.org/stop on {lease}: fire in hall 2"
         rig.wait_condition("Paused", "True")
         [paused] = [found for found in rig.status["conditions"] if found["type"] == "Paused"]
         assert (paused["reason"], paused["message"]) == ("Stopped", words)

@@ -17,6 +17,7 @@ from fivespot.forecast.situation import Situation
 from fivespot.lending.controls import Want
 from fivespot.lending.deadline import DeadlineCause, booking_terms, reported_deadline
 from fivespot.lending.pause import TEXT_BYTES
+from fivespot.lending.problems import describe_risk
 from fivespot.lending.status import Status
 from fivespot.runtime.objects import rfc3339
 
@@ -25,7 +26,7 @@ def booking_caveat(status: Status) -> str:
     """Return why the server may not be back at the start of its first booking; "" if nothing speaks against it."""
     late = status.condition(ConditionType.LATE)
     at_risk = late.reason == HANDBACK_AT_RISK and reported_deadline(status).cause is DeadlineCause.BOOKING
-    return clean(late.message, 2 * TEXT_BYTES) if at_risk else ""
+    return describe_risk(clean(late.message, 2 * TEXT_BYTES), status.handback_deadline) if at_risk else ""
 
 
 def caveat(reclaim: Reclaim, situation: Situation, status: Status, now: datetime) -> str:

@@ -9,10 +9,10 @@ from icalendar import Calendar, Event, Timezone, TimezoneStandard
 
 from fivespot import __version__
 from fivespot.cli.timeline.days import total
+from fivespot.contract.durations import length
 from fivespot.forecast.forecast import Forecast, Interval, Period
 from fivespot.forecast.margins import margins
 from fivespot.runtime.objects import rfc3339
-from fivespot.views.wording import length
 
 
 def export(

@@ -16,13 +16,14 @@ from fivespot.cli.timeline.days import Day, days_of, total
 from fivespot.cli.timeline.formats import offset
 from fivespot.cli.timeline.tables import MachineTable
 from fivespot.cli.zones import moment
+from fivespot.contract.durations import length
 from fivespot.forecast.forecast import Forecast, Interval, Period
 from fivespot.forecast.margins import margins as lead_and_lag
 from fivespot.forecast.overridden import NOT_OVERRIDDEN, OverriddenTimes
 from fivespot.runtime import ConfigError
 from fivespot.schedule import Zone
 from fivespot.views.wall_clock import local
-from fivespot.views.wording import length, share
+from fivespot.views.wording import share
 
 MAX_DAYS: Final = 400
 """The most rows that can be told apart in one picture."""

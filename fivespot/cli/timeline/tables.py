@@ -11,10 +11,11 @@ import click
 from fivespot.api import names
 from fivespot.cli.timeline.machines import MachineTimeline
 from fivespot.cli.zones import in_zone, moment
+from fivespot.contract.durations import length
 from fivespot.forecast.lending import Lending
 from fivespot.lending.causes import grouped
 from fivespot.schedule import Zone
-from fivespot.views.wording import count, length, listed, natural
+from fivespot.views.wording import count, listed, natural
 
 _ROWS: Final = 31
 _COLUMN: Final = 25

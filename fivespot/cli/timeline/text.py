@@ -14,12 +14,13 @@ from fivespot.cli.console import printable
 from fivespot.cli.timeline.days import Day, days_of, total
 from fivespot.cli.timeline.formats import change_text, span_text
 from fivespot.cli.zones import in_zone, moment
+from fivespot.contract.durations import length
 from fivespot.forecast.forecast import Forecast, Period
 from fivespot.forecast.margins import margins
 from fivespot.forecast.overridden import NOT_OVERRIDDEN, OverriddenTimes
 from fivespot.providers.sdk import Almanac, EventNote
 from fivespot.schedule import Zone
-from fivespot.views.wording import length, share
+from fivespot.views.wording import share
 
 _HOUR: Final = 3600.0
 _ALIKE: Final = 4

@@ -18,7 +18,7 @@ from fivespot.lending.health import NOT_UP, OUTRANK_SCHEDULE, Health
 from fivespot.lending.host import as_unconfirmed, describe_unconfirmed
 from fivespot.lending.host_status import UnconfirmedHandback
 from fivespot.lending.join_errors import LOST_ADVICE
-from fivespot.lending.problems import Code, Problem
+from fivespot.lending.problems import Code, Problem, describe_risk
 from fivespot.runtime.objects import Key, rfc3339
 
 from .notification_log import BRIEF_STAY, JOIN_BROKE_OFF, LONG_ABSENCE, LOST_FOR_DAYS, NO_DEADLINE, NotificationKind
@@ -142,7 +142,7 @@ def _handback_alert(server: WatchedServer, health: Health, now: datetime) -> Ale
     address = server.lent_address
     due = health.deadline.gone_by
     if (risk := health.problem(Code.AT_RISK)) is not None:
-        return Alert(NotificationKind.AT_RISK, server.machine_uid, address, risk.message, due)
+        return Alert(NotificationKind.AT_RISK, server.machine_uid, address, describe_risk(risk.message, due), due)
     late = health.problem(Code.LATE)
     if late is not None and late.reason == TEARDOWN_OVERDUE:
         detail = f"{late.message}; last reported: {server.status.message}"

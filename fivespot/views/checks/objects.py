@@ -11,7 +11,7 @@ from fivespot.contract.late import HELD_PAST_CLOSE
 from fivespot.lending.causes import CauseKeys
 from fivespot.lending.health import NOT_UP, REPORT_TIMEOUT, State
 from fivespot.lending.kinds import MACHINES, Children, LendableKind, ScheduleId
-from fivespot.lending.problems import Code, Problem, Severity
+from fivespot.lending.problems import Code, Problem, Severity, describe_risk
 from fivespot.lending.status import Status
 from fivespot.providers.registry import SHIPPED
 from fivespot.runtime import Object, Resource
@@ -44,7 +44,7 @@ _FINDINGS: Final = {
 }
 """The finding for a problem of a machine, where it has another name than the problem's code."""
 _EXPLAIN: Final = "For the cause and what to do:"
-_INTRODUCED: Final = (Code.UNREADABLE, Code.NO_VERDICT, Code.NOT_LAUNCHABLE, Code.WORKLOAD_ACCESS, Code.AT_RISK)
+_INTRODUCED: Final = (Code.UNREADABLE, Code.NO_VERDICT, Code.NOT_LAUNCHABLE, Code.WORKLOAD_ACCESS)
 """The problems whose messages do not say what they mean for the server."""
 
 
@@ -226,6 +226,8 @@ def _finding_text(lending: LendingSummary, problem: Problem) -> str:
     """Say where the server is in the word of ``why``, what is wrong, and what delays it, in a sentence each."""
     subject = f"{lending.path} ({lending.whose})" if lending.whose else lending.path
     fault = problem_line(problem) if problem.code in _INTRODUCED else problem.message
+    if problem.code is Code.AT_RISK:
+        fault = describe_risk(fault, lending.status.handback_deadline)
     said = (sentence(text) for text in (fault, _delay_cause(lending, problem)) if text)
     return " ".join((f"{subject} is {lending.state_word}.", *said))
 

@@ -167,8 +167,7 @@ def _describe_pause(evaluated: Evaluated, status: Status) -> str:
     if (pause := snapshot.own_pause) is not None and not snapshot.stop_lease:
         own = f"it is {pause}" if pause.by or pause.until else f"{snapshot.head.name} is paused by an annotation"
         return f"Cluster {snapshot.spec.cluster} is paused, and {own}" if snapshot.world.cluster.paused else own
-    message = status.condition(ConditionType.PAUSED).message or status.message
-    return f"the manager is {message}" if snapshot.stop_lease else message
+    return status.condition(ConditionType.PAUSED).message or status.message
 
 
 def _progress(evaluated: Evaluated) -> Fact:

@@ -13,6 +13,7 @@ from datetime import datetime
 
 from fivespot.api import ConditionType, Phase, Reason
 from fivespot.contract import Resolved, Unresolved
+from fivespot.contract.durations import length
 from fivespot.contract.reclaim import Reclaim
 from fivespot.controllers.scheduledmachine import deletion_limit, grace_period
 from fivespot.lending.bookings import list_reclaims
@@ -22,7 +23,6 @@ from fivespot.views.blockers import Blocker
 from fivespot.views.explanation.circumstances import Circumstances
 from fivespot.views.explanation.judge import Evaluated
 from fivespot.views.facts import Claim, Fact
-from fivespot.views.wording import length
 
 
 def coming(evaluated: Evaluated, facts: Circumstances) -> list[Fact]:

@@ -391,7 +391,7 @@ def _with_risk(snapshot: Snapshot, plan: Plan, result: Timeliness) -> Timeliness
         cause = "the manager's --shortest-grace comes first"
     else:
         cause = "too little time is left for minDrain and the reserve"
-    return replace(result, condition=_at_risk(result.deadline, cause))
+    return replace(result, condition=_at_risk(cause))
 
 
 def _with_unreachable_guard(snapshot: Snapshot, result: Timeliness) -> Timeliness:
@@ -407,7 +407,7 @@ def _with_unreachable_guard(snapshot: Snapshot, result: Timeliness) -> Timelines
             result, condition=replace(result.condition, message=_append_once(result.condition.message, warning))
         )
     message = f"{PAUSE.name} passes no change on to the host; {warning}"
-    return replace(result, condition=Condition(LATE, "False", HANDBACK_AT_RISK, message))
+    return replace(result, condition=_at_risk(message))
 
 
 def _append_once(message: str, sentence: str) -> str:
@@ -415,8 +415,9 @@ def _append_once(message: str, sentence: str) -> str:
     return message if sentence in message else f"{message}; {sentence}"
 
 
-def _at_risk(gone_by: datetime, cause: str) -> Condition:
-    return Condition(LATE, "False", HANDBACK_AT_RISK, f"the machine may not be gone by {rfc3339(gone_by)}: {cause}")
+def _at_risk(cause: str) -> Condition:
+    """The message has only the cause. Whoever shows it takes the deadline from status."""
+    return Condition(LATE, "False", HANDBACK_AT_RISK, cause)
 
 
 def _with_silent_schedule(snapshot: Snapshot, result: Timeliness) -> Timeliness:
@@ -441,9 +442,7 @@ def _with_silent_schedule(snapshot: Snapshot, result: Timeliness) -> Timeliness:
     if deadline.state is DeadlineState.PASSED:
         message = f"the machine was to be gone by {rfc3339(gone_by)}: {cause}"
         return replace(result, condition=Condition(LATE, "True", HANDBACK_OVERDUE, message))
-    return replace(
-        result, condition=result.condition or _at_risk(gone_by, cause), due=min(gone_by, result.due or gone_by)
-    )
+    return replace(result, condition=result.condition or _at_risk(cause), due=min(gone_by, result.due or gone_by))
 
 
 def _why_schedule_is_stale(snapshot: Snapshot) -> str:

@@ -54,7 +54,7 @@ class Restrictions:
         stopped = ""
         if text is not None:
             self.lease = str(lease.key)
-            stopped = f"stopped by annotation {names.ANNOTATION_STOP} on Lease {self.lease}"
+            stopped = f"creation and deletion are stopped by annotation {names.ANNOTATION_STOP} on Lease {self.lease}"
             words = clean(text, _TEXT)
             stopped = f"{stopped}: {words}" if words else stopped
         if stopped == self.stopped:
@@ -65,9 +65,9 @@ class Restrictions:
         self._changed()
         if not stopped:
             _log.warning("the stop has ended", was=before)
-            return EventNote(reason=Reason.RESUMED, message=f"the stop has ended; it was {before}", warning=False)
+            return EventNote(reason=Reason.RESUMED, message=f"the stop has ended (before: {before})", warning=False)
         _log.warning("nothing is created or deleted, kill switches excepted", reason=stopped, set_by=self.set_by)
-        message = f"nothing is created or deleted, kill switches excepted: {self.stop_note()}"
+        message = f"kill switches still delete, but otherwise {self.stop_note()}"
         # Every replica reads the Lease; the token deduplicates their events.
         return EventNote(reason=Reason.STOPPED, message=message, warning=True, once=self.set_by)
 

@@ -10,6 +10,8 @@ import msgspec
 from fivespot.api import ConditionType, Phase, Reason
 from fivespot.contract.late import HANDBACK_OVERDUE
 from fivespot.lending.controls import Want
+from fivespot.lending.problems import describe_risk
+from fivespot.lending.status import Status
 from fivespot.runtime import Object, find_condition
 from fivespot.runtime.objects import field_writer, rfc3339
 from fivespot.runtime.objects.managed_fields import FieldWriter
@@ -62,7 +64,10 @@ def _late_events(snapshot: Snapshot, plan: Plan, new: Mapping[str, Any]) -> list
     late = find_condition(new.get("conditions"), ConditionType.LATE)
     if late is None or late["reason"] == snapshot.stored.reason_of(ConditionType.LATE):
         return []
-    message = f"{late['message']}; now: {plan.message}" if late["status"] == "True" else late["message"]
+    if late["status"] == "True":
+        message = f"{late['message']}; now: {plan.message}"
+    else:
+        message = describe_risk(late["message"], Status(new).handback_deadline)
     return [EventNote(reason=late["reason"], message=message[:MESSAGE_LIMIT], warning=True)]
 
 

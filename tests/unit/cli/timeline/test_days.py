@@ -10,9 +10,10 @@ from hypothesis import strategies as st
 
 from fivespot.cli.timeline.days import Day, days_of, total
 from fivespot.cli.timeline.formats import change_text, clock, offset, span_text
+from fivespot.contract.durations import length
 from fivespot.forecast.forecast import Interval, Period
 from fivespot.schedule import load_zone
-from fivespot.views.wording import length, share
+from fivespot.views.wording import share
 from unit.schedule.comparison import QUICK, periods, year
 
 HOUR = timedelta(hours=1)

@@ -33,7 +33,10 @@ from unit.controllers.scheduledmachine.limits.leases import lease
 
 pytestmark = pytest.mark.contract("B8.4")
 
-STOP = "stopped by annotation 5spot.finos.org/stop on Lease 5spot-system/5spot-leader: data centre"
+STOP = (
+    "creation and deletion are stopped by annotation 5spot.finos.org/stop on Lease 5spot-system/5spot-leader: "
+    "data centre"
+)
 OVER = stored_status(active=False, shutdownRequestedTime=at(hours=1))
 KILLED = spec(kill_switch=True)
 
@@ -145,8 +148,7 @@ def test_the_annotation_stops_and_its_removal_ends_the_stop() -> None:
     assert begun is not None
     assert (begun.reason, begun.warning) == ("Stopped", True)
     assert begun.message == (
-        f"nothing is created or deleted, kill switches excepted: {STOP} "
-        "(set by kubectl-annotate at 2026-11-30T08:59:00Z)"
+        f"kill switches still delete, but otherwise {STOP} (set by kubectl-annotate at 2026-11-30T08:59:00Z)"
     )
     assert (holds.stopped, changes) == (STOP, [STOP])
     assert holds.lease_observed(lease("data centre")) is None, "nothing new"
@@ -159,7 +161,7 @@ def test_the_annotation_stops_and_its_removal_ends_the_stop() -> None:
 def test_hostile_words_are_shown_short_and_clean(text: str) -> None:
     holds = Restrictions()
     holds.lease_observed(lease(text))
-    assert holds.stopped.startswith("stopped by annotation")
+    assert names.ANNOTATION_STOP in holds.stopped
     assert holds.stopped.isprintable()
     assert len(holds.stopped) < 400
 
