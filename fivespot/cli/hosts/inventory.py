@@ -67,6 +67,7 @@ def read_inventory(raw: bytes, reading: Reading, account: Account) -> list[Json]
     account.warnings += _possible_headings(blocks)
 
     fields = _cells_by_field(blocks)
+    _check_guessed_addresses(fields.get(ADDRESS, ()), reading.titles)
     for path, cells in fields.items():
         for cell, value in zip(cells, _values(cells, reading, account), strict=True):
             # Host names know no case, and the names of objects are in lower case.
@@ -91,10 +92,24 @@ def have_addresses(hosts: Iterable[Json]) -> bool:
 
 def _addresses_by_usual_title(blocks: Sequence[Block], titles: Titles) -> Iterator[str]:
     """Name each column that was taken for the address, although neither its title nor ``--column`` has that field."""
-    name = field_name(ADDRESS)
     for title in dict.fromkeys(column.title for block in blocks for column in block.columns if column.path == ADDRESS):
-        if not titles.is_given(title) and name not in title.lower():
-            yield f'column "{title}" was read as {name}'
+        if _is_guessed(title, titles):
+            yield f'column "{title}" was read as {field_name(ADDRESS)}'
+
+
+def _is_guessed(title: str, titles: Titles) -> bool:
+    return not titles.is_given(title) and field_name(ADDRESS) not in title.lower()
+
+
+def _check_guessed_addresses(cells: Iterable[Cell], titles: Titles) -> None:
+    """Refuse a word such as DHCP in a column that only its title has made the address. It is a valid host name."""
+    for cell in cells:
+        has_address_form = "." in cell.text or ":" in cell.text
+        if _is_guessed(cell.column.title, titles) and not has_address_form:
+            flag = f'--column "{cell.column.title}={field_name(ADDRESS)}"'
+            cell.refuse(
+                f"is neither an IP address nor a full DNS name; correct it, or if it is a host name, add {flag}"
+            )
 
 
 def _possible_headings(blocks: Sequence[Block]) -> Iterator[str]:

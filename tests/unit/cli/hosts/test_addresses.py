@@ -94,3 +94,10 @@ def test_a_new_host_needs_an_address_or_a_pool(tmp_path):
 @pytest.mark.parametrize("hosts", [[], [{"name": "elm"}]])
 def test_a_set_without_addresses_gets_none_unasked(tmp_path, hosts):
     assert Manifest(tmp_path, hosts).addresses_from("name,IP\nelm,198.51.100.1\noak,\n") == {"elm": None, "oak": None}
+
+
+@pytest.mark.parametrize("word", ["DHCP", "tbd", "Building-A"])
+def test_a_word_in_a_column_with_a_usual_title_is_an_address_only_on_request(tmp_path, word):
+    manifest, sheet = Manifest(tmp_path), f"Name,IP\nelm,198.51.100.1\noak,{word}\n"
+    assert "line 3" in manifest.refusal(sheet)
+    assert manifest.addresses_from(sheet, "--column", "IP=infrastructure.address")["oak"].lower() == word.lower()
