@@ -7,7 +7,7 @@ promises no time, and calls nothing under way, while there is one.
 
 from __future__ import annotations
 
-from datetime import datetime
+from datetime import datetime, timedelta
 from enum import StrEnum
 from typing import Final, NamedTuple
 
@@ -39,6 +39,7 @@ _DELETED: Final = (
     Reason.EMERGENCY_RECLAIM,
     Reason.MACHINE_DELETING,
 )
+_REACTION_TIME: Final = timedelta(seconds=15)
 _NO_READY_CONDITION: Final = "MachineNotReady"
 """The reason of MachineReady while Cluster API has written no status for the Machine."""
 
@@ -56,6 +57,8 @@ class Blocker(StrEnum):
 
 IDLE: Final = (Blocker.MANAGER, Blocker.SCHEDULE, Blocker.CLUSTER_API)
 """The controllers. Their problems have the code OutOfDate."""
+NO_MANAGER: Final = Problem(Code.OUT_OF_DATE, Blocker.MANAGER, "no manager seems to be running")
+"""For a machine of which only a deadline that has passed without a report tells that."""
 
 
 class Surroundings(NamedTuple):
@@ -82,7 +85,8 @@ def blocker_of(status: Status, health: Health) -> Blocker | None:
     if (problem := health.problem(Code.OUT_OF_DATE) or health.problem(Code.BLOCKED)) is not None:
         return Blocker(problem.reason)
     fails = any(problem.reason in _SERVER_FAILS for problem in health.problems)
-    return Blocker.SERVER if fails or whereabouts(status, health) is Whereabouts.UNREACHABLE else None
+    has_not_answered = whereabouts(status, health) in (Whereabouts.UNREACHABLE, Whereabouts.NOT_CONFIRMED)
+    return Blocker.SERVER if fails or has_not_answered else None
 
 
 def _is_late_unreported(status: Status, health: Health) -> bool:
@@ -135,7 +139,7 @@ def stale_schedule(name: str, announced: datetime | None, edited: datetime | Non
 
     :param edited: the time of an edit that its status does not reflect.
     """
-    for since, fault in ((announced, "has not changed as announced for"), (edited, "has ignored its edit of")):
+    for since, fault in ((announced, "has not changed as announced for"), (edited, "has not yet reported its edit of")):
         if since is not None and since < now - REPORT_TIMEOUT:
             return _idle(Blocker.SCHEDULE, f"schedule {name} {fault} {rfc3339(since)}", since)
     return None
@@ -175,7 +179,8 @@ def _idle_cluster_api(status: Status, orders: Orders, around: Surroundings, now:
         message = f"Cluster API has not reached the workload cluster since {rfc3339(lost)}"
         return _idle(Blocker.CLUSTER_API, message, lost)
     created = status.created if machine.reason == _NO_READY_CONDITION else None
-    deleted = (orders.drain_start(status) or status.start_requested) if _is_deleted_and_ready(status) else None
+    is_untouched = _is_deleted_and_ready(status) and not _may_be_just_deleted(status, orders, now)
+    deleted = (orders.drain_start(status) or status.start_requested) if is_untouched else None
     for since, work in ((deleted, "removal"), (created, "join")):
         if since is not None and since < now - REPORT_TIMEOUT:
             message = f"Cluster API has not begun the {work} that was due at {rfc3339(since)}"
@@ -187,6 +192,12 @@ def _is_deleted_and_ready(status: Status) -> bool:
     """From v1beta2 on, Cluster API marks a deleted Machine as not ready before it does anything else."""
     deleted = status.message_reason in _DELETED
     return deleted and status.ready and not text_at(status.raw, "machineRef", "apiVersion").endswith("/v1beta1")
+
+
+def _may_be_just_deleted(status: Status, orders: Orders, now: datetime) -> bool:
+    """A hold or the rate limit delays a deletion, and without a deadline only the last report tells until when."""
+    is_dated = status.handback_start is not None or status.decided_by in (Want.RECLAIMED, Want.KILLED)
+    return not is_dated and orders.reported is not None and now - orders.reported < _REACTION_TIME
 
 
 def _cut_off(health: Health, status: Status) -> Problem | None:

@@ -88,6 +88,7 @@ class Claim(Enum):
     # What is under way.
     MANAGER_IS_NEXT = "the manager has yet to {words} its Machine"
     REMOVAL_IS_NEXT = "Cluster API has yet to begin its removal"
+    REMOVING = "Cluster API is removing its Machine"
     DRAINING = "it is being drained"
     DRAIN_WAITS = "it is being drained, and Cluster API reports: {words}"
     REMOVAL_WAITS = "Cluster API reports: {words}"

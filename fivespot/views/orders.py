@@ -23,11 +23,13 @@ class Orders(NamedTuple):
     """The switches, reclaims, hold and timeouts of a ScheduledMachine.
 
     :param edited: when it was last written, apart from its status; None if that is not known.
+    :param reported: when its status was last written; None if that is not known.
     """
 
     own: OwnControls
     terms: DeadlineTerms
     edited: datetime | None = None
+    reported: datetime | None = None
 
     def drain_start(self, status: Status) -> datetime | None:
         """Return when the Machine of the shutdown in progress is or was deleted. Status has that only for deadlines."""
@@ -39,7 +41,9 @@ class Orders(NamedTuple):
         if status.handback_start is not None and status.handback_start >= begun and not is_wanted:
             return status.handback_start
         has_grace = evaluate_controls(begun, self.own).grace
-        return begun + max(self.terms.grace, self.terms.shortest_grace) if has_grace else begun
+        planned = begun + max(self.terms.grace, self.terms.shortest_grace) if has_grace else begun
+        # A hold or the rate limit may have delayed it. The Machine ceased to be ready when it was deleted.
+        return max(planned, status.condition(ConditionType.MACHINE_READY).since or planned)
 
     def unreported(self, status: Status, health: Health, now: datetime) -> str:
         """Name an order that a working manager would have reported by now; "" if there is none."""
@@ -86,15 +90,19 @@ def read_orders(head: Head, body: Mapping[str, Any]) -> Orders:
     terms = DeadlineTerms(handback=read_handback(spec), grace=grace, drain=drain, shortest_grace=shortest)
     # Once the manager has let go of a deleted object, it reports no more.
     is_let_go = head.deleting and names.FINALIZER not in head.finalizers
-    return Orders(own, terms, None if is_let_go else last_edit(head, body))
+    return Orders(own, terms, None if is_let_go else last_edit(head, body), _last_write(body, "status"))
 
 
 def last_edit(head: Head, body: Mapping[str, Any]) -> datetime | None:
     """Return when an object was last written, apart from its status; None for one from a cache, which cannot tell."""
-    writes = items_at(body, "metadata", "managedFields")
-    if not writes:
+    if not items_at(body, "metadata", "managedFields"):
         return None
-    times = [text_at(each, "time") for each in writes if not text_at(each, "subresource")]
-    return max(
-        filter(None, map(read_instant, (head.creation_timestamp, head.deletion_timestamp, *times))), default=None
+    created, deleted = read_instant(head.creation_timestamp), read_instant(head.deletion_timestamp)
+    return max(filter(None, (created, deleted, _last_write(body, ""))), default=None)
+
+
+def _last_write(body: Mapping[str, Any], subresource: str) -> datetime | None:
+    writes = (
+        each for each in items_at(body, "metadata", "managedFields") if text_at(each, "subresource") == subresource
     )
+    return max(filter(None, (read_instant(text_at(each, "time")) for each in writes)), default=None)

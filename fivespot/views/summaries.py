@@ -254,6 +254,8 @@ class LendingSummary:
         """Count the hosts by their state, and name those with the worst problem."""
 
         def word(member: LendingSummary) -> str:
+            if member.place is Whereabouts.UNREACHABLE:
+                return member.state_word
             return problem_word(shown_problems(member.health)[0]) or "failed"
 
         yield ", ".join(filter(None, (counted(self.member_words), describe_changes(self.status))))

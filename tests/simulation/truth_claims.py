@@ -40,12 +40,12 @@ def asked_for(*acts):
 
 
 def back_by(judge, at):
-    if judge.now("runs") and not judge.now("joins"):
-        joined = judge.asked + JOIN
-        return (
-            None if at < joined + EARLY else judge.at(joined, "runs") or judge.begins("unused", at, EARLY, since=joined)
-        )
-    return judge.begins("unused", at, early=EARLY)
+    """Of a host that is not lent yet, this is said of the lending that is about to begin."""
+    begins = next((time for time, seen in judge.record.between(judge.asked, at) if "runs" in seen), None)
+    is_over = not judge.now("leaves")
+    if begins is None and not is_over:
+        return "it is not lent before" if judge.foresees and judge.asked + JOIN + EARLY < at else None
+    return judge.begins("unused", at, early=EARLY, since=None if is_over else begins)
 
 
 def drain(judge, at):
@@ -150,6 +150,7 @@ CLAIMS = {
     Claim.SHORT_NOTICE: hedge,
     Claim.MANAGER_IS_NEXT: lambda judge, _: "no manager runs" if judge.is_out(MANAGER_DOWN) else None,
     Claim.REMOVAL_IS_NEXT: now("untouched"),
+    Claim.REMOVING: now("leaves"),
     Claim.DRAINING: now("cordoned"),
     Claim.DRAIN_WAITS: now("cordoned"),
     Claim.REMOVAL_WAITS: now("leaves"),

@@ -6,6 +6,7 @@ A reclaim, an order to give the server back to its owner, takes precedence over 
 from __future__ import annotations
 
 from contextlib import suppress
+from datetime import datetime
 from typing import Final
 
 from fivespot.api import names
@@ -21,9 +22,12 @@ from fivespot.forecast.lending import (
 from fivespot.forecast.situation import situation_of
 from fivespot.lending.controls import HOLD, Want
 from fivespot.lending.pause import Pause, read_pause
+from fivespot.lending.problems import Code
 from fivespot.runtime import ApiError, Object, TransportError
 from fivespot.runtime.objects import replace, rfc3339
+from fivespot.views.blockers import Blocker
 from fivespot.views.explanation.control_remedies import ending_needs_force
+from fivespot.views.leaders import Leaders
 from fivespot.views.summaries import summarize_machine
 
 from .annotation import Annotator, EndAndReason, Outcome
@@ -39,6 +43,7 @@ async def set_holds(run: Annotator, terms: EndAndReason | None) -> list[Outcome]
     :raises ConfigError: the end time is invalid.
     """
     ends = await run.ends(terms) if terms else {}
+    leaders = await run.session.leaders(run.now)
 
     async def write(obj: Object) -> Outcome:
         existing_hold = read_pause(obj.head.annotations)
@@ -56,9 +61,16 @@ async def set_holds(run: Annotator, terms: EndAndReason | None) -> list[Outcome]
         message = (
             f"{pause}{await _hold_warning(run, obj, pause)}" if pause else f"released{_reclaim_reminder(run, obj)}"
         )
-        return Outcome(obj.key, message, pause)
+        return Outcome(obj.key, message, pause, warning=_without_manager(obj, leaders, run.now))
 
     return await run.each(write)
+
+
+def _without_manager(obj: Object, leaders: Leaders, now: datetime) -> str:
+    """Warn if no manager acts on the machine. Its guard then keeps the stop time that it has."""
+    idle = summarize_machine(obj).at(now, None, leaders).health.problem(Code.OUT_OF_DATE)
+    is_manager = idle is not None and idle.reason == Blocker.MANAGER
+    return f"{idle.message}, so this has no effect until one runs" if idle and is_manager else ""
 
 
 def _reclaim_reminder(annotator: Annotator, obj: Object) -> str:

@@ -10,7 +10,7 @@ from fivespot.contract.guard import TAKE_BACK_COMMAND
 from fivespot.lending.health import Health
 from fivespot.lending.join_errors import LOST_ADVICE
 from fivespot.lending.problems import Code
-from fivespot.views.blockers import Blocker
+from fivespot.views.blockers import Blocker, guard_stop_times
 from fivespot.views.explanation.judge import Evaluated
 from fivespot.views.explanation.verdict import MACHINES, Remedy, edit_spec
 from fivespot.views.leaders import CLUSTER_API_LEASE
@@ -39,7 +39,11 @@ def blocker_remedies(evaluated: Evaluated, health: Health, blocker: Blocker | No
         command = f"kubectl -n {head.namespace} describe {MACHINES} {head.name}"
         yield Remedy("DescribeMachine", f"{LOST_ADVICE}; to see what Cluster API reports", command)
     is_asked_back = evaluated.plan.want.down and status.has_machine and not health.back
-    stays_lent = blocker in (Blocker.MANAGER, Blocker.CLUSTER_API) or bool(health.problem(Code.BLOCKED))
-    if is_asked_back and stays_lent and health.guard is not None and blocker is not Blocker.DUPLICATE:
-        advice = "to get the server back now, which not even the kill switch can, run on the server"
+    stays_lent = blocker in (Blocker.MANAGER, Blocker.CLUSTER_API) or (
+        blocker is Blocker.SERVER and health.problem(Code.BLOCKED)
+    )
+    stops = guard_stop_times(status, health, blocker)
+    guard_has_acted = bool(stops) and all(stop is not None and stop <= evaluated.snapshot.now for stop in stops)
+    if is_asked_back and stays_lent and health.guard is not None and not guard_has_acted:
+        advice = "to get the server back meanwhile, run on the server"
         yield Remedy("TakeBack", advice, TAKE_BACK_COMMAND, always_shown=True)

@@ -182,7 +182,8 @@ def _progress(evaluated: Evaluated) -> Fact:
             return Fact(Claim.CLEANING_UP)
         if machine.deleting_message:
             return _quoting(Claim.DRAIN_WAITS if machine.draining else Claim.REMOVAL_WAITS, machine.deleting_message)
-        return Fact(Claim.DRAINING if machine.draining else Claim.REMOVAL_IS_NEXT)
+        begun = Claim.DRAINING if machine.draining else Claim.REMOVING
+        return Fact(begun if machine.deleting_reason else Claim.REMOVAL_IS_NEXT)
     if plan.want.down:
         return Fact(Claim.MANAGER_IS_NEXT, words="delete") if plan.steps else _quoting(Claim.REMARK, plan.message)
     if machine.node_problem is not None and machine.node:

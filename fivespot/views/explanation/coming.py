@@ -84,10 +84,10 @@ def _schedule_events(evaluated: Evaluated, facts: Circumstances) -> Iterator[Fac
         yield _closing(evaluated, facts, at)
     elif evaluated.forecast.kept_by_owner(at):
         yield Fact(Claim.OPENS_DURING_BOOKING, at, name)
+    elif facts.blocker in (None, Blocker.SERVER) and facts.status.condition(ConditionType.START_MISSED).is_true:
+        yield Fact(Claim.OPENS_AND_RETRIES, at, name)
     elif facts.blocker is Blocker.SERVER:
         yield Fact(Claim.OPENS_IF_IT_ANSWERS, at, name)
-    elif facts.blocker is None and facts.status.condition(ConditionType.START_MISSED).is_true:
-        yield Fact(Claim.OPENS_AND_RETRIES, at, name)
     elif facts.blocker is None and not facts.status.condition(ConditionType.LAUNCHABLE).is_false:
         yield Fact(Claim.OPENS_DURING_GRACE if _in_grace_at(facts, at) else Claim.OPENS_AND_LENDS, at, name)
 

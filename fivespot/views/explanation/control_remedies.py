@@ -30,7 +30,7 @@ def control_remedies(evaluated: Evaluated, user: str) -> Iterator[Remedy]:
         yield _end_of_take_back(evaluated.snapshot.head)
     yield from _for_short_reclaim(evaluated)
     yield from (replace(remedy, optional=True) for remedy in _for_blocked_lending(evaluated, user))
-    yield from solving((*_for_pauses(evaluated, user), *_for_administrator_stop(evaluated)), Code.HELD, Code.AT_RISK)
+    yield from solving((*_for_administrator_stop(evaluated), *_for_pauses(evaluated, user)), Code.HELD, Code.AT_RISK)
 
 
 def _for_short_reclaim(evaluated: Evaluated) -> Iterator[Remedy]:

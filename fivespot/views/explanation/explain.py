@@ -28,12 +28,12 @@ from fivespot.lending.problems import WORKLOAD_CONDITIONS, Code
 from fivespot.lending.servers import server_of
 from fivespot.lending.status import Status, mapping_at, read_instant
 from fivespot.runtime.objects import rfc3339
-from fivespot.views.blockers import blocker_of
+from fivespot.views.blockers import NO_MANAGER, blocker_of
 from fivespot.views.explanation.circumstances import Circumstances, circumstances
 from fivespot.views.explanation.coming import coming
 from fivespot.views.explanation.judge import Evaluated
 from fivespot.views.explanation.live import Unread
-from fivespot.views.explanation.opening import Opening, opening
+from fivespot.views.explanation.opening import Opening, if_past, opening
 from fivespot.views.explanation.remedies import remedies
 from fivespot.views.explanation.verdict import Remedy, Settled
 from fivespot.views.facts import Fact
@@ -163,7 +163,8 @@ def explain(evaluated: Evaluated, user: str = "") -> Explanation:
     name = f"{snapshot.head.namespace}/{snapshot.head.name}"
     unknown = (message or _schedule_read_error(snapshot)) if evaluated.uncertain else ""
     blocker = blocker_of(evaluated.shown, health)
-    word = state_word(evaluated.shown, health, evaluated.orders, snapshot.now)
+    counted_as = (evaluated.reported, evaluated.reported_health) if evaluated.unattended else (evaluated.shown, health)
+    word = state_word(*counted_as, evaluated.orders, snapshot.now)
     facts = circumstances(evaluated, f"{name} ({owned})" if owned else name, word, blocker, unknown)
     advice = remedies(evaluated, health, blocker, user)
     machine = snapshot.machine
@@ -206,7 +207,7 @@ def _desired_state(evaluated: Evaluated) -> Statement:
     if snapshot.head.deleting:
         since = read_instant(snapshot.head.deletion_timestamp)
         return replace(scheduled, reason="Deletion", message=CAUSES[Want.DELETED].message, since=since)
-    return replace(scheduled, reason=evaluated.plan.want.value, since=_if_past(scheduled.since, snapshot.now))
+    return replace(scheduled, reason=evaluated.plan.want.value, since=if_past(scheduled.since, snapshot.now))
 
 
 def _sibling_should_have_left(evaluated: Evaluated) -> bool:
@@ -234,9 +235,12 @@ def _merged_health(evaluated: Evaluated) -> Health:
     for each in reported.problems:
         # The controller has other rights than this user.
         read_failed = each.code is Code.UNREADABLE or each.reason == PROVIDER_UNREADABLE
-        still_late = each.code is Code.LATE and (fresh.late or not fresh.settled)
+        is_free_now = reported.late_back and fresh.vacated is not None
+        still_late = each.code is Code.LATE and (fresh.late or not fresh.settled) and not is_free_now
         if read_failed or still_late or each.code in (Code.AT_RISK, Code.OUT_OF_DATE, Code.BLOCKED):
             by_code[each.code] = each
+    if evaluated.unattended:
+        by_code.setdefault(Code.OUT_OF_DATE, NO_MANAGER)
     if Code.LATE in by_code:
         by_code.pop(Code.AT_RISK, None)
     return fresh._replace(
@@ -277,11 +281,6 @@ def _late_condition(evaluated: Evaluated, health: Health) -> Statement | None:
     """Return the stored condition, unless the machine has since reached its desired state."""
     late = _statement(evaluated.reported, ConditionType.LATE)
     return late if late.status == "False" or (late.status == "True" and health.late) else None
-
-
-def _if_past(instant: datetime | None, now: datetime) -> datetime | None:
-    """Return the instant if it is past. A condition that is not stored yet has the present time, which says nothing."""
-    return instant if instant is not None and instant < now.replace(microsecond=0) else None
 
 
 def _schedule_read_error(snapshot: Snapshot) -> str:

@@ -98,10 +98,15 @@ class Evaluated:
         return health_at(health, self.reported, self.orders, announced, self.surroundings, self.snapshot.now)
 
     @cached_property
+    def unattended(self) -> bool:
+        """Whether no manager may be there to carry out the steps of the dry run."""
+        return blocker_of(self.reported, self.reported_health) in (Blocker.MANAGER, Blocker.SCHEDULE)
+
+    @cached_property
     def shown(self) -> Status:
-        """The status to go by. That of the dry run is only true once a manager has carried out its steps."""
-        unattended = blocker_of(self.reported, self.reported_health) in (Blocker.MANAGER, Blocker.SCHEDULE)
-        return self.reported if self.uncertain or unattended else self.status
+        """The status to go by. A guard's receipt reaches the Machine without a manager, so it counts in any case."""
+        has_new_receipt = self.status.vacated is not None and self.reported.vacated is None
+        return self.reported if self.uncertain or (self.unattended and not has_new_receipt) else self.status
 
     @cached_property
     def situation(self) -> Situation:

@@ -16,7 +16,7 @@ from fivespot.lending.controls import Want
 from fivespot.lending.health import Health, State
 from fivespot.lending.problems import Code, Problem
 from fivespot.lending.status import text_at
-from fivespot.views.blockers import IDLE, Blocker, guard_stop_times
+from fivespot.views.blockers import IDLE, NO_MANAGER, Blocker, guard_stop_times
 from fivespot.views.explanation.circumstances import Circumstances
 from fivespot.views.facts import Claim, Fact, joined
 from fivespot.views.plain_words import plain
@@ -96,12 +96,14 @@ def _is_on_short_notice(facts: Circumstances, health: Health) -> bool:
 
 
 def _place(facts: Circumstances, health: Health, place: Whereabouts) -> Iterator[Fact]:
-    if health.late_back and facts.word in (LATE, WITHOUT_MANAGER):
+    if health.back and health.vacated is not None and not health.late_back:
+        yield _back(facts, health)
+    elif health.late_back and facts.word in (LATE, WITHOUT_MANAGER):
         yield _overdue(facts, health)
     elif facts.word in (WITHOUT_MANAGER, Whereabouts.UNKNOWN) or (facts.word == WITHOUT_CLUSTER_API and health.lent):
         yield _last_reported(health, place)
     elif place is Whereabouts.UNREACHABLE:
-        yield Fact(Claim.UNREACHABLE, _past(facts, unreachable_since(facts.status, health)))
+        yield Fact(Claim.UNREACHABLE, if_past(unreachable_since(facts.status, health), facts.now))
         stops_later = all(stop is not None and stop > facts.now for stop in _guard_times(facts, health))
         yield Fact(Claim.COUNTS_AS_LENT if stops_later else Claim.MAY_NOT_BE_BACK)
     elif place is Whereabouts.USED_BY_OTHER:
@@ -135,7 +137,7 @@ def _back(facts: Circumstances, health: Health) -> Fact:
         return facts.next_lending
     if facts.status.created is None and health.vacated is None:
         return Fact(Claim.NEVER_LENT)
-    since = _past(facts, health.vacated or facts.status.condition(ConditionType.READY).since)
+    since = if_past(health.vacated or facts.status.condition(ConditionType.READY).since, facts.now)
     return Fact(Claim.BACK_SINCE, since) if since else Fact(Claim.BACK)
 
 
@@ -148,7 +150,7 @@ def _lent(facts: Circumstances, health: Health) -> Iterator[Fact]:
     elif facts.stuck:
         yield Fact(Claim.LENT)
     elif ending is None:
-        since = _past(facts, facts.status.created)
+        since = if_past(facts.status.created, facts.now)
         yield Fact(Claim.LENT_SINCE, since) if since else Fact(Claim.LENT)
     elif facts.may_go_on and not facts.overruled:
         yield Fact(Claim.LENT_AT_LEAST, ending.drain)
@@ -172,13 +174,13 @@ def _returning(facts: Circumstances, health: Health) -> Iterator[Fact]:
     elif ending is not None and ending.back > facts.now:
         yield Fact(Claim.DUE_BY if ending.promised else Claim.DUE_ABOUT, ending.back)
     elif not health.wanted:
-        since = _past(facts, status.condition(ConditionType.SCHEDULED).since)
+        since = if_past(status.condition(ConditionType.SCHEDULED).since, facts.now)
         yield Fact(Claim.UNWANTED_SINCE, since) if since else Fact(Claim.UNWANTED)
 
 
 def _joining(facts: Circumstances, health: Health) -> Fact:
     status, late = facts.status, health.problem(Code.LATE)
-    since = _past(facts, status.start_requested)
+    since = if_past(status.start_requested, facts.now)
     if late is not None and late.reason == NODE_LOST:
         return Fact(Claim.NODE_LOST if status.node else Claim.MUST_REJOIN, since)
     if not facts.running and status.message_reason == Reason.WAITING_FOR_SERVER:
@@ -188,9 +190,9 @@ def _joining(facts: Circumstances, health: Health) -> Fact:
     return Fact(Claim.FAILS_TO_JOIN if late is not None or health.problem(Code.FAILED) else Claim.JOINING, since)
 
 
-def _past(facts: Circumstances, instant: datetime | None) -> datetime | None:
+def if_past(instant: datetime | None, now: datetime) -> datetime | None:
     """Return an instant if it is past. A time that is not stored yet is the present, and says nothing."""
-    return instant if instant is not None and instant < facts.now.replace(microsecond=0) else None
+    return instant if instant is not None and instant < now.replace(microsecond=0) else None
 
 
 def _present_activity(facts: Circumstances, health: Health, place: Whereabouts) -> Fact | None:
@@ -213,13 +215,12 @@ def _problems(facts: Circumstances, health: Health, place: Whereabouts) -> Itera
     problems = shown_problems(health)
     idle = health.problem(Code.OUT_OF_DATE)
     if facts.blocker in IDLE:
-        # A deadline on which nobody has reported is a sign of its own.
-        idle = idle or Problem(Code.OUT_OF_DATE, Blocker.MANAGER, "no manager seems to be running")
+        idle = idle or NO_MANAGER
         yield (Fact(Claim.BLOCKED, words=idle.message), *_what_the_guard_does(facts, health)), idle
         problems = [each for each in problems if each.code is not Code.OUT_OF_DATE]
     if place is Whereabouts.UNREACHABLE and problems:
         from_outage = [each for each in problems if health.follows_from_unreachability(each) or _is_cut_off(each)]
-        since = _past(facts, unreachable_since(facts.status, health))
+        since = if_past(unreachable_since(facts.status, health), facts.now)
         said = (Fact(Claim.CUT_OFF, since),) if facts.word != Whereabouts.UNREACHABLE else ()
         yield (*said, *(() if idle else _what_the_guard_does(facts, health))), (from_outage or problems)[0]
         problems = [each for each in problems if each not in from_outage or each.reason == TEARDOWN_OVERDUE]

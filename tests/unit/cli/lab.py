@@ -94,6 +94,12 @@ class Lab:
 
         self.rig.do(on_loop())
 
+    def take_back(self, number: int) -> None:
+        async def on_loop() -> None:
+            self._hosts[address(number)].take_back()
+
+        self.rig.do(on_loop())
+
     def fail_join(self, number: int, failure: str) -> None:
         """Report a failure as k0smotron does, for a server whose script never lets it join."""
         machine = self.rig.do(self.rig.client.get(STAND_INS.machine, Key("default", f"lab-{number}")))

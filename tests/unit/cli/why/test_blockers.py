@@ -1,6 +1,7 @@
 """What ``why`` and ``reclaim`` say in situations that the simulation of the views does not draw."""
 
-from datetime import timedelta
+import re
+from datetime import datetime, timedelta
 
 import pytest
 
@@ -77,10 +78,11 @@ def test_the_lease_of_a_real_election_tells_that_its_manager_has_died(lab):
     scope = lab.rig.system.manager(settings=ManagerSettings(election=election))
     manager = lab.rig.do(scope.__aenter__())
     lent(lab)
-    assert reasons(why(lab)) == []
+    assert (reasons(why(lab)), "warning" in lab.rig.json("hold lab-1 --for 1h --dry-run")[0]) == ([], False)
     lab.rig.do(manager.kill())
     lab.rig.do(scope.__aexit__(None, None, None))
     lab.rig.wait(90)
+    assert "warning" in lab.rig.json("hold lab-1 --for 1h --dry-run")[0]
     assert (reasons(why(lab)), codes(why(lab))[0]) == (["NotReported"], "CheckManager")
 
 
@@ -147,3 +149,27 @@ def test_the_morning_after_a_failed_join_has_the_command_that_finds_its_cause(la
     text = lab.run("why lab-1")
     assert "kubectl get pods -A" in text
     assert "fivespot confirm" in text
+
+
+@pytest.mark.parametrize("taken_back", [True, False])
+def test_a_receipt_counts_although_no_manager_has_stored_it(lab, taken_back):
+    lent(lab)
+    lab.rig.do(lab.manager.kill())
+    lab.run("reclaim lab-1 --for 20h")
+    if taken_back:
+        lab.take_back(1)
+    lab.until(*(1, "19:30") if taken_back else (2, "08:00"))
+    answer = why(lab)
+    assert ("vacated" in answer["health"], "back with its owner" in answer["headline"]) == (True, True)
+    assert ("CheckManager" in codes(answer), "TakeBack" in codes(answer)) == (True, False)
+    assert "Nothing" not in lab.run("why lab-1")
+
+
+def test_a_drain_that_a_hold_has_delayed_counts_from_its_real_start(rig):
+    rig.edit(nodeDrainTimeout="10m")
+    rig.of(rig.system.family.machine).edit(deleteAfterSeconds=600)
+    end = rig.json("hold web --for 5m")[0]["hold"]["until"]
+    rig.edit(enabled=False)
+    rig.wait(305)
+    due = datetime.fromisoformat(re.search(r"\d{4}-\S+Z", rig.json("why web")["headline"])[0])
+    assert abs(due - datetime.fromisoformat(end) - timedelta(minutes=10)) <= timedelta(seconds=5)

@@ -43,7 +43,7 @@ def test_what_is_missing_comes_with_commands_to_copy_and_what_was_not_read_last(
     unread = Unread("get", "machines.cluster.x-k8s.io", Key("team-a", "web-1"), "403: no", denied=True)
     judged = judgement(snapshot(LOST, stored=stored_status(active=None)), unread=(unread,))
     lines = text(judged, details=True).splitlines()
-    assert lines[0] == "team-a/web-1 is back with its owner."
+    assert lines[0] == "team-a/web-1 is with its owner, and no lending of it is on record."
     assert lines[1].startswith("Its schedule gives no verdict, because ")
     found = [line.strip() for line in lines if line.strip().startswith("$ ")]
     assert found[0] == "$ kubectl -n team-a apply -f FILE"
