@@ -11,6 +11,7 @@ from pathlib import Path
 from typing import Any, cast
 
 import pytest
+import structlog
 from hypothesis import HealthCheck, settings
 
 import harness.wait
@@ -264,3 +265,11 @@ def _refuse(plane: ControlPlane) -> None:
 
 def _is_worker(config: pytest.Config) -> bool:
     return hasattr(config, "workerinput")
+
+
+@pytest.fixture(scope="module", autouse=True)
+def _logging_as_it_was():
+    """A command configures logging for its whole process, which a later ``capture_logs`` undoes only in part."""
+    before = structlog.get_config()
+    yield
+    structlog.configure(**before)
