@@ -22,6 +22,7 @@ from fivespot.cli.why.ask import WhyQuery
 from fivespot.cli.why.render import render
 from fivespot.runtime import ConfigError, connect
 from fivespot.views.explanation.document import to_json
+from fivespot.views.explanation.brief import brief
 from fivespot.views.explanation.explain import Explanation
 from fivespot.views.explanation.verdict import Settled
 from harness import ManagerProcess
@@ -140,7 +141,7 @@ def test_a_machine_from_down_over_up_to_the_end_of_its_grace(rig: Rig, why: Why)
     assert f"is lent until its drain begins at {status['nextCleanup']}" in found.headline
     assert found.next[0].at == datetime.fromisoformat(status["nextCleanup"])
     rig.provider.status(rig.namespace, nextTransitionTime=in_hours(0.5))
-    assert "opens again before the grace period ends, so the server stays lent" in why().next[1].what
+    assert "opens again before the grace period ends, so the server stays lent" in why().next[0].what
 
 
 def test_a_schedule_without_a_verdict_in_each_of_its_four_ways(rig: Rig, why: Why) -> None:
@@ -156,7 +157,7 @@ def test_a_schedule_without_a_verdict_in_each_of_its_four_ways(rig: Rig, why: Wh
     agrees(rig, found)
     assert "and no end is known" in found.headline
     assert "The schedule counts as active until it gives a verdict." in found.headline
-    assert "Odd: the source is away" in found.headline
+    assert "is not Ready: the source is away" in found.headline
     assert (found.schedule.resolved, found.up) == (False, True)
     assert f"kubectl -n {rig.namespace} describe whyplayeds.{PROVIDER_GROUP} hours" in commands(found)
 
@@ -205,7 +206,7 @@ def test_who_decides_before_the_schedule(rig: Rig, why: Why) -> None:
     found = why()
     agrees(rig, found)
     assert decider(found) == "spec.killSwitch"
-    assert found.opening.cause == "Its kill switch is on."
+    assert brief(found).cause == "Its kill switch is on."
     assert '{"spec":{"killSwitch":false}}' in commands(found)
     # The schedule's next change would change nothing.
     rig.provider.status(rig.namespace, nextTransitionTime=in_hours(1))
@@ -285,7 +286,7 @@ def test_a_deletion_tells_what_it_waits_for(rig: Rig, why: Why) -> None:
     rig.wait_phase("ShuttingDown", "NodeDraining")
     found = why()
     assert found.opening.where.startswith(f"{rig.namespace}/web is on its way back")
-    assert found.opening.cause == "Its ScheduledMachine is being deleted."
+    assert brief(found).cause == "Its ScheduledMachine is being deleted."
     assert (found.decided_by, decider(found)) == ("Deletion", "deletion of the ScheduledMachine")
     assert found.settled is Settled.NOT_AS_WANTED
     rig.let_machine_go()
@@ -353,7 +354,7 @@ def test_the_rights_of_a_person_in_one_namespace_are_enough(
     reader = person(control_plane, rig.namespace, tmp_path, "blind", OWN, CAPI)
     found = why(reader)
     assert found.settled is Settled.CANNOT_TELL
-    assert found.opening.cause.startswith("Its present state cannot be judged: ")
+    assert brief(found).cause.startswith("Its present state cannot be judged: ")
     assert (found.up, found.schedule.resolved) == (None, None)
     assert f"kubectl auth can-i get whyplayeds.{PROVIDER_GROUP} -n {rig.namespace}" in commands(found)
     assert found.reported is not None

@@ -114,7 +114,10 @@ def _is_as_wanted(judge, _):
     wanted = judge.story.wanted(judge.host, judge.asked)
     if wanted is None or wanted != judge.story.wanted(judge.host, judge.asked + claims.EARLY):
         return None
-    return judge.now("runs", "shared") if wanted else judge.now("unused")
+    # A lending that is extended after its drain has begun goes on at the original close.
+    return (
+        judge.now("runs", "shared") and judge.at(judge.asked + claims.EARLY, "used") if wanted else judge.now("unused")
+    )
 
 
 _TREE_STATES = {

@@ -150,8 +150,7 @@ def _lent(facts: Circumstances, health: Health) -> Iterator[Fact]:
     elif facts.stuck:
         yield Fact(Claim.LENT)
     elif ending is None:
-        since = if_past(facts.status.created, facts.now)
-        yield Fact(Claim.LENT_SINCE, since) if since else Fact(Claim.LENT)
+        yield Fact(Claim.LENT_SINCE, if_past(facts.status.created, facts.now))
     elif facts.may_go_on and not facts.overruled:
         yield Fact(Claim.LENT_AT_LEAST, ending.drain)
     elif ending.promised:

@@ -73,7 +73,7 @@ def test_an_edited_timeout_reaches_the_machine_before_its_deletion(rig: Rig, con
 
     eventually(lambda: verbs() == ["patch", "delete"], what="the patch, then the deletion")
     assert told(rig) == (set(), {"nodeDrainTimeoutSeconds": 90, "nodeVolumeDetachTimeoutSeconds": 90})
-    assert "90 s" in rig.status["message"]
+    assert "1 min 30 s" in rig.status["message"]
 
 
 def undrained(rig: Rig) -> bool:

@@ -242,7 +242,7 @@ async def test_an_edited_drain_timeout_reaches_the_machine_before_its_deletion(f
         await asyncio.sleep(10)
         excluded = "machine.cluster.x-k8s.io/exclude-node-draining" in seen[0]["metadata"]["annotations"]
         assert (0 if excluded else seen[0]["spec"]["deletion"]["nodeDrainTimeoutSeconds"]) == after
-        assert (f"{after} s" if after else "without drain") in rig.status["message"]
+        assert ("1 min 30 s" if after else "without drain") in rig.status["message"]
 
 
 STUCK = child(ChildRole.INFRASTRUCTURE, deleting=True)
