@@ -32,7 +32,7 @@ from fivespot.views.leaders import NO_LAPSE, Leaders
 from fivespot.views.orders import Orders
 from fivespot.views.whereabouts import Whereabouts, whereabouts
 
-_SERVER_FAILS: Final = (NODE_LOST, NOT_READY_IN_TIME, Reason.PROVISIONING_STALLED, Reason.DELETION_STALLED)
+_SERVER_FAILS: Final = (NODE_LOST, Reason.PROVISIONING_STALLED, Reason.DELETION_STALLED)
 _DELETED: Final = (
     Reason.NODE_DRAINING,
     Reason.KILL_SWITCH_ACTIVATED,
@@ -40,6 +40,7 @@ _DELETED: Final = (
     Reason.MACHINE_DELETING,
 )
 _REACTION_TIME: Final = timedelta(seconds=15)
+_LEAVING: Final = (State.GRACE, State.DRAINING)
 _NO_READY_CONDITION: Final = "MachineNotReady"
 """The reason of MachineReady while Cluster API has written no status for the Machine."""
 
@@ -84,9 +85,15 @@ def blocker_of(status: Status, health: Health) -> Blocker | None:
         return Blocker.MANAGER
     if (problem := health.problem(Code.OUT_OF_DATE) or health.problem(Code.BLOCKED)) is not None:
         return Blocker(problem.reason)
-    fails = any(problem.reason in _SERVER_FAILS for problem in health.problems)
+    fails = any(each.reason in _SERVER_FAILS or _is_late_join(status, each) for each in health.problems)
     has_not_answered = whereabouts(status, health) in (Whereabouts.UNREACHABLE, Whereabouts.NOT_CONFIRMED)
     return Blocker.SERVER if fails or has_not_answered else None
+
+
+def _is_late_join(status: Status, problem: Problem) -> bool:
+    """Whether a start is late although it had its Machine. One that waited for its server or a manager had none."""
+    created = status.created if status.has_machine else None
+    return problem.reason == NOT_READY_IN_TIME and created is not None and created <= (problem.since or created)
 
 
 def _is_late_unreported(status: Status, health: Health) -> bool:
@@ -183,7 +190,7 @@ def _idle_cluster_api(status: Status, orders: Orders, around: Surroundings, now:
     deleted = (orders.drain_start(status) or status.start_requested) if is_untouched else None
     for since, work in ((deleted, "removal"), (created, "join")):
         if since is not None and since < now - REPORT_TIMEOUT:
-            message = f"Cluster API has not begun the {work} that was due at {rfc3339(since)}"
+            message = f"nothing shows that Cluster API has begun the {work} that was due at {rfc3339(since)}"
             return _idle(Blocker.CLUSTER_API, message, since)
     return None
 
@@ -203,13 +210,19 @@ def _may_be_just_deleted(status: Status, orders: Orders, now: datetime) -> bool:
 def _cut_off(health: Health, status: Status) -> Problem | None:
     """Return the problem of a server that does not answer, unless status says so or its guard is relied on."""
     host = status.host
-    if host is None or host.silent or not status.has_machine or health.vacated is not None:
+    if host is None or not status.has_machine or health.vacated is not None:
+        return None
+    # A node that is lost in a grace period is not reported as lost once the machine is wanted again.
+    lost_since, created = status.condition(ConditionType.MACHINE_READY).since, status.created
+    was_ready = bool(status.node and lost_since and created and lost_since > created + REPORT_TIMEOUT)
+    is_lost_unreported = was_ready and health.state is State.STARTING and not health.late
+    if host.silent and not is_lost_unreported:
         return None
     if host.silent_since is not None:
         message = f"the server has been unreachable since {rfc3339(host.silent_since)}, so no drain can stop its jobs"
         return Problem(Code.BLOCKED, Blocker.SERVER, message, host.silent_since)
-    if host.unconfirmed_reason == Reason.NODE_NOT_READY and health.state in (State.GRACE, State.DRAINING):
-        return Problem(Code.BLOCKED, Blocker.SERVER, "its node is not ready, so the drain may not stop its jobs")
+    if host.unconfirmed_reason == Reason.NODE_NOT_READY and (is_lost_unreported or health.state in _LEAVING):
+        return Problem(Code.BLOCKED, Blocker.SERVER, "its node is not ready, so a drain may not stop its jobs")
     return None
 
 

@@ -122,6 +122,7 @@ class Claim(Enum):
     CLOSES_WITH_GRACE = "schedule {words}"
     OPENS_AND_LENDS = "schedule {words} opens, and the server is lent"
     OPENS_IF_IT_ANSWERS = "schedule {words} opens, and the server is lent if it answers by then"
+    OPENS_LATE = "schedule {words} opens, and the server is lent if enough of the window is left"
     OPENS_AND_RETRIES = "schedule {words} opens, and the server tries again to join"
     OPENS_DURING_BOOKING = "schedule {words} opens, but the server stays back for a booking"
     OPENS_DURING_GRACE = "schedule {words} opens again before the grace period ends, so the server stays lent"

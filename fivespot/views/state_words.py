@@ -36,7 +36,8 @@ def state_word(status: Status, health: Health, orders: Orders, now: datetime | N
     if place in _MOVING and blocker is Blocker.SCHEDULE:
         # The manager is the controller of most schedules, so the join or the drain may be long over.
         return Whereabouts.UNKNOWN
-    return NOT_READY if place is Whereabouts.JOINING and late is not None else place
+    fails = late is not None or (blocker is Blocker.SERVER and bool(status.node))
+    return NOT_READY if place is Whereabouts.JOINING and fails else place
 
 
 def _guard_may_have_acted(status: Status, health: Health, now: datetime | None) -> bool:

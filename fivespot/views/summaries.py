@@ -25,7 +25,7 @@ from fivespot.lending.pause import Pause, read_pause
 from fivespot.lending.problems import Code, Problem
 from fivespot.lending.servers import server_of
 from fivespot.lending.set_counts import describe_changes
-from fivespot.lending.status import Status, mapping_at, read_instant, text_at, value_at
+from fivespot.lending.status import Status, items_at, mapping_at, read_instant, text_at, value_at
 from fivespot.runtime import Key, Object
 from fivespot.runtime.objects import group_of, rfc3339
 from fivespot.views.blockers import Surroundings, health_at, stale_schedule
@@ -60,6 +60,7 @@ class ScheduleSummary:
     :param warning_for_machines: the same, without what the status of its machines repeats.
     :param sources: the schedules that its spec refers to.
     :param edited: when it was last written, apart from its status, if that is known.
+    :param override_ends_next: its next change is the end of an override, which may fall anywhere in a window.
     """
 
     id: ScheduleId
@@ -74,6 +75,7 @@ class ScheduleSummary:
     warning_for_machines: str
     sources: tuple[ScheduleId, ...]
     edited: datetime | None = None
+    override_ends_next: bool = False
 
     @property
     def state(self) -> str:
@@ -111,6 +113,7 @@ def summarize_schedule(kind: str, obj: Object) -> ScheduleSummary:
     display, ready = resolution.display, status.condition(ConditionType.READY)
     sources = islice(_references(body.get("spec"), head.namespace, _DEEPEST_REFERENCE), _MAX_REFERENCES)
     outdated = display.observed_generation is not None and display.observed_generation < head.generation
+    announced, overrides = text_at(status.raw, "nextTransitionTime"), items_at(status.raw, "overrides")
     return ScheduleSummary(
         id=ScheduleId(head.namespace, kind, head.name),
         active=resolution.active if isinstance(resolution, Resolved) else None,
@@ -124,6 +127,7 @@ def summarize_schedule(kind: str, obj: Object) -> ScheduleSummary:
         warning_for_machines="; ".join(each.message for each in warnings_for_machines(status)),
         sources=tuple(dict.fromkeys(sources)),
         edited=last_edit(head, body) if outdated else None,
+        override_ends_next=bool(announced) and any(text_at(each, "endsAt") == announced for each in overrides),
     )
 
 

@@ -15,6 +15,7 @@ from fivespot.lending.control_inputs import evaluate_controls
 from fivespot.lending.controls import Drain, Want
 from fivespot.lending.status import Status
 from fivespot.views.orders import Orders
+from fivespot.views.summaries import ScheduleSummary
 
 _FOR_DEADLINE: Final = (Want.INACTIVE, Want.HANDING_BACK, Want.BOOKED)
 
@@ -45,6 +46,11 @@ def planned_return(forecast: MachineForecast, situation: Situation) -> Return | 
     present = [each for each in forecast.lendings if each.start is None and not each.too_short]
     shutdown = present[-1].shutdown if present else None
     return None if shutdown is None else return_of(shutdown, situation)
+
+
+def is_sure_to_lend(schedule: ScheduleSummary | None, situation: Situation) -> bool:
+    """Whether the next opening leaves time for a lending. What an override leaves of a window may be too short."""
+    return situation.terms.handback is None or schedule is None or not schedule.override_ends_next
 
 
 def return_under_way(status: Status, situation: Situation, now: datetime) -> Return | None:

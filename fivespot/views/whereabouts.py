@@ -27,7 +27,8 @@ class Whereabouts(StrEnum):
 def whereabouts(status: Status, health: Health) -> Whereabouts:
     if health.state is State.UNKNOWN:
         return Whereabouts.UNKNOWN
-    if health.server_in_use:
+    # The other one's join has not confirmed a hand-back yet, so the jobs of this one may still run.
+    if health.server_in_use and not (health.state is State.DOWN and health.not_confirmed):
         return Whereabouts.USED_BY_OTHER
     # A join that has only just begun may well reach a server that was unreachable the night before.
     joins_in_time = health.state is State.STARTING and not status.node and not health.late

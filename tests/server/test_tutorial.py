@@ -82,7 +82,7 @@ def test_the_readme_works_during_the_story_and_after_it(screen: bytearray, tmp_p
     def follow_the_readme() -> None:
         done = shell("\n".join([pasted, *(step.script for step in with_demo)]), second_terminal)
         assert done.returncode == 0, done.stdout
-        hours = re.findall(r"^(?!User/equities@)\S+ +(\d+\.\d) ", done.stdout, re.MULTILINE)
+        hours = re.findall(r"^(?!equities@)\S+ +(\d+\.\d) ", done.stdout, re.MULTILINE)
         # Every row of the demo's lab has at least the five nights of the past week, of nearly twelve hours each.
         assert min(map(float, hours)) > 55, done.stdout
 

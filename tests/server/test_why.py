@@ -21,8 +21,8 @@ from fivespot.cli.cluster.session import Session
 from fivespot.cli.why.ask import WhyQuery
 from fivespot.cli.why.render import render
 from fivespot.runtime import ConfigError, connect
-from fivespot.views.explanation.document import to_json
 from fivespot.views.explanation.brief import brief
+from fivespot.views.explanation.document import to_json
 from fivespot.views.explanation.explain import Explanation
 from fivespot.views.explanation.verdict import Settled
 from harness import ManagerProcess
@@ -361,7 +361,7 @@ def test_the_rights_of_a_person_in_one_namespace_are_enough(
     assert "the machine is up and its node is ready" in found.reported.message, "what the controller last said helps"
 
     reader = person(control_plane, rig.namespace, tmp_path, "narrow", OWN, SCHEDULES)
-    assert why(reader).settled is Settled.CANNOT_TELL
+    assert why(reader).settled is Settled.AS_WANTED, "by the controller's report, as under the shipped roles"
     reader = person(control_plane, rig.namespace, tmp_path, "stranger", SCHEDULES)
     with pytest.raises(
         ConfigError, match=r"you may not read ScheduledMachine .*kubectl auth can-i get scheduledmachines"

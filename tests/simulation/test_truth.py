@@ -20,6 +20,22 @@ def test_no_view_says_anything_untrue(seed):
     TruthDay(seed).play()
 
 
+RARE_SITUATIONS = {
+    1334: "a hand-back is not confirmed, and the server is still cut off",
+    200396: "a start is late because it waited for its server",
+    200513: "a node is lost in a grace period, and its machine is wanted again",
+    200551: "a duplicate gets a server whose hand-back is not confirmed",
+    200663: "an override leaves too little of a window",
+    200763: "a guarded server is cut off in a grace period, and is wanted again",
+}
+
+
+@pytest.mark.costly
+@pytest.mark.parametrize("seed", RARE_SITUATIONS, ids=RARE_SITUATIONS.get)
+def test_no_view_says_anything_untrue_after_a_rare_coincidence(seed):
+    TruthDay(seed).play()
+
+
 def _hide_cut_off_server(patch):
     right = whereabouts.unreachable_since
     patch.setattr(blockers, "_cut_off", lambda *_: None)

@@ -11,7 +11,7 @@ from fivespot.views.facts import Claim
 from fivespot.views.whereabouts import Whereabouts
 
 from .truth_plan import BYSTANDER, CLUSTER_API_DOWN, MANAGER_DOWN, OF_SERVER, RECLAIMS
-from .truth_record import EARLY, JOIN, SLACK
+from .truth_record import EARLY, JOIN, SLACK, Reader
 
 HEDGE = "a hedge, although"
 """Begins a truth that no outage excuses."""
@@ -178,6 +178,7 @@ CLAIMS = {
     Claim.CLOSES_WITH_GRACE: both(closes, lambda judge, at: judge.drain(at + judge.story.grace)),
     Claim.OPENS_AND_LENDS: both(opens, lent_from),
     Claim.OPENS_IF_IT_ANSWERS: both(opens, hedge),
+    Claim.OPENS_LATE: both(opens, lambda judge, at: judge.ends(at, "override off")),
     Claim.OPENS_AND_RETRIES: both(opens, hedge),
     Claim.OPENS_DURING_BOOKING: both(opens, lambda judge, at: judge.at(at + JOIN, "deleted")),
     Claim.OPENS_DURING_GRACE: both(opens, lent_from),
@@ -210,6 +211,11 @@ def _blames(*outages):
     return lambda judge, _: None if judge.is_out(*outages) else f"{HEDGE} there is no outage of {outages}"
 
 
+def _blames_cluster_api(judge, _):
+    # To an owner, a step that no manager has reported looks like one that Cluster API has not taken.
+    return _blames(CLUSTER_API_DOWN, *[MANAGER_DOWN] * (judge.reader is Reader.OWNER))(judge, None)
+
+
 def _blames_server(judge, _):
     # A provider retries a join only after a while, and those of Cluster API go down with it.
     outage = judge.outage
@@ -223,7 +229,7 @@ def _blames_duplicate(judge, _):
 BLOCKERS = {
     Blocker.MANAGER: _blames(MANAGER_DOWN),
     Blocker.SCHEDULE: _blames(MANAGER_DOWN),
-    Blocker.CLUSTER_API: _blames(CLUSTER_API_DOWN),
+    Blocker.CLUSTER_API: _blames_cluster_api,
     Blocker.SERVER: _blames_server,
     Blocker.DUPLICATE: _blames_duplicate,
 }

@@ -188,7 +188,7 @@ def _of_row(row):
     yield from warnings
     yield _by_table(_PHASES, "get", row["Name"], row["Phase"], f"Phase={row['Phase']}")
     yield cell("InSchedule", lambda judge, _: judge.schedule(row["InSchedule"], judge.asked))
-    if row["Ready"] and not warnings:
+    if row["Ready"] and (row["Phase"] == "Active" or row["NextCleanup"]) and not warnings:
         yield cell("Ready", claims.now("runs"))
     if row["Phase"] in ("Inactive", "Disabled", "Terminated") and not warnings:
         yield cell("Phase", claims.now("unused"))

@@ -21,7 +21,7 @@ from fivespot.views.blockers import Blocker
 from fivespot.views.explanation.judge import Evaluated
 from fivespot.views.facts import Claim, Fact
 from fivespot.views.plain_words import plain
-from fivespot.views.times import Return
+from fivespot.views.times import Return, is_sure_to_lend
 from fivespot.views.wording import verdict_phrase
 
 _MAX_TEXT_BYTES: Final = 1024
@@ -97,8 +97,8 @@ def _next_lending(evaluated: Evaluated) -> Fact | None:
         return None
     starts = (each.start for each in forecast.lendings if each.start and each.start > now and not each.too_short)
     if (start := next(starts, None)) is not None:
-        is_announced = evaluated.plan.verdict.active or start == next_transition
-        return Fact(Claim.BACK_UNTIL if is_announced else Claim.BACK_AT_LEAST, start)
+        is_sure = start == next_transition and is_sure_to_lend(evaluated.schedule, evaluated.situation)
+        return Fact(Claim.BACK_UNTIL if evaluated.plan.verdict.active or is_sure else Claim.BACK_AT_LEAST, start)
     if (earliest := forecast.released(now)) is None:
         return None
     if forecast.decision_at(earliest).want.by_schedule:

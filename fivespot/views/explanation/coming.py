@@ -23,6 +23,7 @@ from fivespot.views.blockers import Blocker
 from fivespot.views.explanation.circumstances import Circumstances
 from fivespot.views.explanation.judge import Evaluated
 from fivespot.views.facts import Claim, Fact
+from fivespot.views.times import is_sure_to_lend
 
 
 def coming(evaluated: Evaluated, facts: Circumstances) -> list[Fact]:
@@ -89,7 +90,8 @@ def _schedule_events(evaluated: Evaluated, facts: Circumstances) -> Iterator[Fac
     elif facts.blocker is Blocker.SERVER:
         yield Fact(Claim.OPENS_IF_IT_ANSWERS, at, name)
     elif facts.blocker is None and not facts.status.condition(ConditionType.LAUNCHABLE).is_false:
-        yield Fact(Claim.OPENS_DURING_GRACE if _in_grace_at(facts, at) else Claim.OPENS_AND_LENDS, at, name)
+        lends = Claim.OPENS_AND_LENDS if is_sure_to_lend(evaluated.schedule, evaluated.situation) else Claim.OPENS_LATE
+        yield Fact(Claim.OPENS_DURING_GRACE if _in_grace_at(facts, at) else lends, at, name)
 
 
 def _closing(evaluated: Evaluated, facts: Circumstances, close: datetime) -> Fact:

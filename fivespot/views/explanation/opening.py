@@ -180,7 +180,7 @@ def _returning(facts: Circumstances, health: Health) -> Iterator[Fact]:
 def _joining(facts: Circumstances, health: Health) -> Fact:
     status, late = facts.status, health.problem(Code.LATE)
     since = if_past(status.start_requested, facts.now)
-    if late is not None and late.reason == NODE_LOST:
+    if (late is not None and late.reason == NODE_LOST) or (status.node and health.problem(Code.BLOCKED)):
         return Fact(Claim.NODE_LOST if status.node else Claim.MUST_REJOIN, since)
     if not facts.running and status.message_reason == Reason.WAITING_FOR_SERVER:
         return Fact(Claim.WAITS_FOR_SERVER)
