@@ -267,9 +267,15 @@ def _is_worker(config: pytest.Config) -> bool:
     return hasattr(config, "workerinput")
 
 
-@pytest.fixture(scope="module", autouse=True)
 def _logging_as_it_was():
-    """A command configures logging for its whole process, which a later ``capture_logs`` undoes only in part."""
+    """A command configures logging for its whole process, which the end of ``capture_logs`` undoes only in part.
+
+    A logger that is first used in that state fails from then on.
+    """
     before = structlog.get_config()
     yield
     structlog.configure(**before)
+
+
+_logging_of_each_file = pytest.fixture(_logging_as_it_was, scope="module", autouse=True, name="_logging_of_each_file")
+_logging_of_each_test = pytest.fixture(_logging_as_it_was, autouse=True, name="_logging_of_each_test")
