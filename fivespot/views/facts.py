@@ -36,6 +36,7 @@ class Claim(Enum):
     NOT_BACK = "is not back yet"
     LATE_AND_LENT = "is late: it is still lent, and was due back at {at}"
     LATE = "is late: it is not back yet, and was due back at {at}"
+    LATE_UNCONFIRMED = "is late: it is not known to be back, and was due back at {at}"
     BACK = "is back with its owner"
     BACK_SINCE = "has been back with its owner{since}"
     BACK_UNTIL = "is back with its owner until {at}"

@@ -27,6 +27,7 @@ RARE_SITUATIONS = {
     200551: "a duplicate gets a server whose hand-back is not confirmed",
     200663: "an override leaves too little of a window",
     200763: "a guarded server is cut off in a grace period, and is wanted again",
+    300137: "a hold keeps a Machine that never joined past its time",
 }
 
 

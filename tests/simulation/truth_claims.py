@@ -85,6 +85,12 @@ def _back_at_least(judge, at):
     return (vague(judge) and judge.schedule(True, judge.asked)) or judge.begins("used", at, late=None)
 
 
+def _unreachable(judge, _):
+    # Nothing tells the cluster that a server answers again once its Node is gone, or its guard has stopped the kubelet.
+    was_cut_off = judge.outage is not None and judge.outage.what == "cut off"
+    return judge.now("silent", *["gone", "free"] * was_cut_off)
+
+
 def _never_stopped(judge, _):
     return judge.begins("free", judge.record.seen[-1][0], late=None)
 
@@ -105,6 +111,7 @@ CLAIMS = {
     Claim.NOT_BACK: both(now("leaves", "Machine"), hedge),
     Claim.LATE_AND_LENT: both(now("runs"), hedge),
     Claim.LATE: both(now("leaves"), hedge),
+    Claim.LATE_UNCONFIRMED: hedge,
     Claim.BACK: both(now("free"), vague),
     Claim.BACK_SINCE: both(now("free"), vague, lambda judge, at: judge.was("free", at)),
     Claim.BACK_UNTIL: both(now("free"), _back_for),
@@ -117,7 +124,7 @@ CLAIMS = {
     Claim.NOT_JOINED: both(now("unused"), hedge),
     Claim.NODE_LOST: now("silent"),
     Claim.MUST_REJOIN: hedge,
-    Claim.UNREACHABLE: now("silent"),
+    Claim.UNREACHABLE: _unreachable,
     Claim.SHARED: now("shared"),
     Claim.NOT_CONFIRMED: hedge,
     Claim.NO_REPORT: hedge,
@@ -160,7 +167,7 @@ CLAIMS = {
     Claim.BLOCKED: hedge,
     Claim.PROBLEM: hedge,
     Claim.HOLD_DELAYS: asked_for("hold"),
-    Claim.CUT_OFF: now("silent"),
+    Claim.CUT_OFF: _unreachable,
     Claim.GUARD_STOPS: guard_stops,
     Claim.GUARD_WAS_TO_STOP: now("unused"),
     Claim.GUARD_HAS_NO_TIME: _never_stopped,
@@ -196,7 +203,7 @@ WORDS = {
     Whereabouts.BACK: now("free"),
     Whereabouts.JOINING: lambda judge, _: judge.now("joins") and judge.now("unused"),
     Whereabouts.RETURNING: now("leaves", "Machine"),
-    Whereabouts.UNREACHABLE: now("silent"),
+    Whereabouts.UNREACHABLE: _unreachable,
     Whereabouts.NOT_CONFIRMED: hedge,
     Whereabouts.USED_BY_OTHER: now("shared"),
     Whereabouts.UNKNOWN: hedge,

@@ -21,7 +21,7 @@ from .truth_record import EARLY, JOIN, STEP, TOO_SOON, Judge, Reader, Record
 from .truth_remedies import advice_on, follow, takes_back
 from .truth_site import Site
 
-_INEXCUSABLE = (TOO_SOON, HEDGE, views.UNKNOWN)
+_INEXCUSABLE = (HEDGE, views.UNKNOWN)
 _QUIET_STEP = 10 * MINUTE
 _PAGE_OPEN = timedelta(seconds=45)
 _SETTLING = timedelta(seconds=7)
@@ -63,7 +63,9 @@ class TruthDay:
 
     def _test(self, statement, judge):
         truth = statement.test(judge, statement.at)
-        excused = truth and not truth.startswith(_INEXCUSABLE) and judge.outage_is_hidden()
+        # An owner cannot see that a guard has missed a later time, and so frees its server too soon.
+        inexcusable = _INEXCUSABLE if judge.reader is Reader.OWNER else (*_INEXCUSABLE, TOO_SOON)
+        excused = truth and not truth.startswith(inexcusable) and judge.outage_is_hidden()
         when = f" ({statement.at:%a %H:%M:%S})" if statement.at else ""
         said = f"{statement.view} of {statement.host}: {statement.said}{when}"
         self.log.append(f"{said} -> {'unknowable: ' if excused else 'UNTRUE: '}{truth}" if truth else said)

@@ -26,7 +26,7 @@ EARLY = 15 * MINUTE
 OVERDUE = 22 * MINUTE
 """By then the manager reports a join or a removal that Cluster API has begun and left."""
 TOO_SOON = "sooner:"
-"""Begins a truth that no outage excuses, because an outage only delays."""
+"""Begins the truth about something that happened before its time."""
 
 
 class Reader(Enum):

@@ -220,6 +220,11 @@ def of_page(view, rows, words, now):
     return statements
 
 
+def _is_gone_by(judge, at):
+    """While one Machine leaves, the forecast is of the one that replaces it."""
+    return claims.back_by(judge, at) if judge.now("leaves") else judge.at(at + claims.SLACK, "unused")
+
+
 def _of_forecast(lendings, now):
     """The end of the present lending, or else the start of the next."""
     used = [(start, *rest[1:]) for start, close, *rest in lendings if rest or close is None]
@@ -227,5 +232,5 @@ def _of_forecast(lendings, now):
         if start is not None and start > now:
             return [("starts", start, lambda judge, at: judge.at(at + JOIN, "lent"))]
         if end and end[0] > now:
-            return [("drain", end[0], claims.drain), ("gone", end[1], claims.back_by)]
+            return [("drain", end[0], claims.drain), ("gone", end[1], _is_gone_by)]
     return []

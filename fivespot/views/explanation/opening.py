@@ -125,11 +125,14 @@ def _overdue(facts: Circumstances, health: Health) -> Fact:
     late = health.problem(Code.LATE)
     assert late is not None
     due = next((at for at in (health.deadline.gone_by, late.since) if at is not None and at <= facts.now), facts.now)
+    if facts.running and not facts.status.node and not (facts.status.host and facts.status.host.unconfirmed_reason):
+        return Fact(Claim.NOT_JOINED, words="is still to be")
     guard_was_due = any(stop is not None and stop <= facts.now for stop in _guard_times(facts, health))
     surely_lent = facts.running and not (facts.stuck and guard_was_due)
     if facts.blocker is Blocker.MANAGER and not surely_lent:
         return Fact(Claim.OVERDUE_UNREPORTED, due)
-    return Fact(Claim.LATE_AND_LENT if surely_lent else Claim.LATE, due)
+    unsure = Claim.LATE_UNCONFIRMED if guard_was_due else Claim.LATE
+    return Fact(Claim.LATE_AND_LENT if surely_lent else unsure, due)
 
 
 def _back(facts: Circumstances, health: Health) -> Fact:
@@ -218,17 +221,13 @@ def _problems(facts: Circumstances, health: Health, place: Whereabouts) -> Itera
         yield (Fact(Claim.BLOCKED, words=idle.message), *_what_the_guard_does(facts, health)), idle
         problems = [each for each in problems if each.code is not Code.OUT_OF_DATE]
     if place is Whereabouts.UNREACHABLE and problems:
-        from_outage = [each for each in problems if health.follows_from_unreachability(each) or _is_cut_off(each)]
+        from_outage = [e for e in problems if health.follows_from_unreachability(e) or e.reason == Blocker.SERVER]
         since = if_past(unreachable_since(facts.status, health), facts.now)
         said = (Fact(Claim.CUT_OFF, since),) if facts.word != Whereabouts.UNREACHABLE else ()
         yield (*said, *(() if idle else _what_the_guard_does(facts, health))), (from_outage or problems)[0]
         problems = [each for each in problems if each not in from_outage or each.reason == TEARDOWN_OVERDUE]
     for problem in problems:
         yield tuple(_describe(facts, health, problem, place)), problem
-
-
-def _is_cut_off(problem: Problem) -> bool:
-    return problem.reason == Blocker.SERVER
 
 
 def _guard_times(facts: Circumstances, health: Health) -> set[datetime | None]:
