@@ -116,7 +116,13 @@ class MachineForecasts:
             group.machines += 1
         # A duplicate only keeps a lending from beginning. It does not keep one from ending.
         ends_as_planned = row.blocker == Blocker.DUPLICATE and situation.running
-        return replace(row, forecast=group.row_id if not row.blocker or ends_as_planned else "")
+        is_held_up = bool(row.blocker) or self._waits_for_sibling(row, situation)
+        return replace(row, forecast=group.row_id if not is_held_up or ends_as_planned else "")
+
+    def _waits_for_sibling(self, row: MachineRow, situation: Situation) -> bool:
+        """Whether a machine is wanted and has no Machine, so that its lending depends on the end of a sibling's."""
+        binding = self._bindings.get(row.id) if row.wanted and not row.paused and not situation.running else None
+        return binding is not None and bool(self._servers.of(binding).siblings)
 
     def _leave_group(self, row_id: str) -> None:
         group = self._group_of.pop(row_id, None)

@@ -28,6 +28,7 @@ RARE_SITUATIONS = {
     200663: "an override leaves too little of a window",
     200763: "a guarded server is cut off in a grace period, and is wanted again",
     300137: "a hold keeps a Machine that never joined past its time",
+    300658: "a machine waits for the server of one that is cut off",
 }
 
 

@@ -40,8 +40,10 @@ def takes_back(site, remedies):
 async def follow(site, host, remedy):
     story, now = site.story, site.now
     if remedy.code == "ExplainMachine":
-        for other in (await advice_on(site, remedy.command.rpartition("/")[2]))[:1]:
-            await follow(site, host, other) if other.code != remedy.code else None
+        sibling = COPY if host == HOST else HOST
+        for advised in (await advice_on(site, sibling))[:1]:
+            if advised.code != remedy.code:
+                await follow(site, sibling, advised)
         return
     assert remedy.code in _LEADS_TO, f"nobody knows how to follow {remedy}"
     if story.outage is not None and story.outage.is_on(now) and story.outage.what in _LEADS_TO[remedy.code]:

@@ -150,7 +150,7 @@ async def of_tree(session, words):
 
 _PHASES = {
     "Active": claims.now("Machine", "leaves"),
-    "Pending": claims.now("joins", "unused", "leaves"),
+    "Pending": claims.now("joins", "gone", "leaves"),
     "ShuttingDown": claims.now("Machine", "leaves", "shared"),
     "EmergencyRemove": claims.now("leaves"),
     "Error": claims.hedge,
@@ -190,7 +190,7 @@ def _of_row(row):
     yield cell("InSchedule", lambda judge, _: judge.schedule(row["InSchedule"], judge.asked))
     if row["Ready"] and (row["Phase"] == "Active" or row["NextCleanup"]) and not warnings:
         yield cell("Ready", claims.now("runs"))
-    if row["Phase"] in ("Inactive", "Disabled", "Terminated") and not warnings:
+    if row["Phase"] in ("Pending", "Inactive", "Disabled", "Terminated") and not warnings:
         yield cell("Phase", claims.now("unused"))
     if row["FreeSince"]:
         yield cell("FreeSince", lambda judge, at: judge.was("unused", at), time("FreeSince"))

@@ -62,6 +62,9 @@ def remedies(evaluated: Evaluated, health: Health, blocker: Blocker | None, user
     if evaluated.holder is not None:
         advice = f"to see when the server comes back, ask about {evaluated.holder.key.name}"
         yield Remedy("ExplainMachine", advice, f"fivespot why {evaluated.holder.key}", optional=True)
+    elif evaluated.shown.message_reason == Reason.WAITING_FOR_SERVER:
+        advice = "wait; to see whether the machine that has its server gives it up"
+        yield Remedy("ExplainMachine", advice, f"fivespot why --all -n {evaluated.snapshot.head.namespace}")
     yield from solving(_for_failed_join(evaluated), Code.START_MISSED, Code.FAILED)
     yield from solving(_for_unconfirmed_handbacks(evaluated), Code.NOT_CONFIRMED)
     yield from control_remedies(evaluated, user)
@@ -121,6 +124,7 @@ def _for_failing_schedule(evaluated: Evaluated) -> Iterator[Remedy]:
     kind, name, namespace = snapshot.spec.schedule.kind, snapshot.spec.schedule.name, snapshot.head.namespace
     resource = _resource(evaluated, GroupKind(names.PROVIDER_GROUP, kind))
     show = f"kubectl -n {namespace} describe {resource} {name}"
+    see_manager = [Remedy("CheckManager", "see whether the manager runs", SEE_MANAGER)] if kind in SHIPPED else []
     if isinstance(resolution, Unresolved):
         defined = GroupKind(names.PROVIDER_GROUP, kind) in evaluated.plurals
         reason = resolution.reason
@@ -143,18 +147,13 @@ def _for_failing_schedule(evaluated: Evaluated) -> Iterator[Remedy]:
             yield Remedy("ListSchedules", "list the schedules of that kind", f"kubectl -n {namespace} get {resource}")
         elif reason == STATUS_ACTIVE_MISSING:
             yield Remedy("DescribeSchedule", "see whether the schedule's controller runs and reports", show)
-            yield from _for_builtin_provider(kind)
+            yield from see_manager
         else:
             yield Remedy("DescribeSchedule", "repair the schedule; to see its conditions and events", show)
         return
     if evaluated.surroundings.stale_schedule is not None:
-        yield from _for_builtin_provider(kind)
+        yield from see_manager
         yield Remedy("DescribeSchedule", "see whether the schedule's controller runs and reports", show)
-
-
-def _for_builtin_provider(kind: str) -> Iterator[Remedy]:
-    if kind in SHIPPED:
-        yield Remedy("CheckManager", "see whether the manager runs", SEE_MANAGER)
 
 
 def _for_failed_creation(evaluated: Evaluated) -> Iterator[Remedy]:
