@@ -86,7 +86,10 @@ def blocker_of(status: Status, health: Health) -> Blocker | None:
     if (problem := health.problem(Code.OUT_OF_DATE) or health.problem(Code.BLOCKED)) is not None:
         return Blocker(problem.reason)
     fails = any(each.reason in _SERVER_FAILS or _is_late_join(status, each) for each in health.problems)
-    has_not_answered = whereabouts(status, health) in (Whereabouts.UNREACHABLE, Whereabouts.NOT_CONFIRMED)
+    place = whereabouts(status, health)
+    # Only the end of a join shows that a server answers again.
+    is_retried = place is Whereabouts.JOINING and health.not_confirmed
+    has_not_answered = is_retried or place in (Whereabouts.UNREACHABLE, Whereabouts.NOT_CONFIRMED)
     return Blocker.SERVER if fails or has_not_answered else None
 
 
@@ -138,7 +141,9 @@ def health_at(
     )
     has_the_server = health.wanted and status.has_machine
     duplicate = None if has_the_server else _duplicate(around.duplicate)
-    return health.with_problem(idle).with_problem(_cut_off(health, status) or duplicate)
+    return health.with_problem(idle).with_problem(
+        _cut_off(health, status) or _not_joined(health, status, now) or duplicate
+    )
 
 
 def stale_schedule(name: str, announced: datetime | None, edited: datetime | None, now: datetime) -> Problem | None:
@@ -224,6 +229,15 @@ def _cut_off(health: Health, status: Status) -> Problem | None:
     if host.unconfirmed_reason == Reason.NODE_NOT_READY and (is_lost_unreported or health.state in _LEAVING):
         return Problem(Code.BLOCKED, Blocker.SERVER, "its node is not ready, so a drain may not stop its jobs")
     return None
+
+
+def _not_joined(health: Health, status: Status, now: datetime) -> Problem | None:
+    """Status no longer reports a join that fails once the Machine's grace period has begun."""
+    is_joining = health.state is State.GRACE and whereabouts(status, health) is Whereabouts.JOINING
+    if not is_joining or status.created is None or status.created >= now - REPORT_TIMEOUT:
+        return None
+    message = f"the join that began at {rfc3339(status.created)} has not succeeded, so the next one may fail too"
+    return Problem(Code.BLOCKED, Blocker.SERVER, message, status.created)
 
 
 def _duplicate(name: str) -> Problem | None:

@@ -11,7 +11,7 @@ from fivespot.contract.reclaim import deciding
 from fivespot.lending.bookings import first_booking
 from fivespot.lending.control_inputs import OwnControls, Switches, evaluate_controls, read_own_controls, read_switches
 from fivespot.lending.controls import Want
-from fivespot.lending.deadline import DeadlineTerms
+from fivespot.lending.deadline import SLACK, DeadlineTerms
 from fivespot.lending.health import REPORT_TIMEOUT, Health
 from fivespot.lending.problems import Code
 from fivespot.lending.status import Status, items_at, mapping_at, read_instant, text_at
@@ -38,7 +38,7 @@ class Orders(NamedTuple):
             return status.next_cleanup
         # Of a machine that is wanted again, status has the drain of the next lending.
         is_wanted = status.condition(ConditionType.SCHEDULED).is_true
-        if status.handback_start is not None and status.handback_start >= begun and not is_wanted:
+        if status.handback_start is not None and status.handback_start >= begun - SLACK and not is_wanted:
             return status.handback_start
         has_grace = evaluate_controls(begun, self.own).grace
         planned = begun + max(self.terms.grace, self.terms.shortest_grace) if has_grace else begun

@@ -29,6 +29,8 @@ RARE_SITUATIONS = {
     200763: "a guarded server is cut off in a grace period, and is wanted again",
     300137: "a hold keeps a Machine that never joined past its time",
     300658: "a machine waits for the server of one that is cut off",
+    400431: "Cluster API is down at an ordinary close, and an owner asks",
+    400572: "a reclaim begins a grace period while the join fails",
 }
 
 

@@ -96,8 +96,10 @@ def of_why(host, answer):
 
 
 def of_reclaim(host, outcome):
-    """The answer of ``reclaim``. Without a warning, it says that the server goes back as asked."""
-    nothing = [] if outcome.warning else [Statement("reclaim", host, "no warning", _nothing_to_do)]
+    """The answer of ``reclaim``. Without a warning, one that begins now says that the server goes back as asked."""
+    nothing = (
+        [] if outcome.warning or outcome.claim.start else [Statement("reclaim", host, "no warning", _nothing_to_do)]
+    )
     return [*_of_facts("reclaim", host, (*outcome.place, *outcome.next)), *nothing]
 
 
@@ -230,7 +232,7 @@ def _of_forecast(lendings, now):
     used = [(start, *rest[1:]) for start, close, *rest in lendings if rest or close is None]
     for start, *end in used:
         if start is not None and start > now:
-            return [("starts", start, lambda judge, at: judge.at(at + JOIN, "lent"))]
+            return [("starts", start, lambda judge, at: judge.begins("lent", at, late=JOIN, since=at))]
         if end and end[0] > now:
             return [("drain", end[0], claims.drain), ("gone", end[1], _is_gone_by)]
     return []

@@ -37,7 +37,8 @@ def _for_short_reclaim(evaluated: Evaluated) -> Iterator[Remedy]:
     reclaim, ending = evaluated.snapshot.reclaim, evaluated.ending
     if reclaim is None or reclaim.until is None or not evaluated.shown.has_machine or evaluated.shown.vacated:
         return
-    if evaluated.forecast.decision_at(reclaim.until).want.down or (ending and ending.back + SLACK < reclaim.until):
+    goes_anyway = evaluated.forecast.decision_at(reclaim.until).want not in (Want.ACTIVE, Want.HANDING_BACK)
+    if goes_anyway or (ending and ending.back + SLACK < reclaim.until):
         return
     advice = "the reclaim may end before the server is back; if you need the server, reclaim it for longer"
     head = evaluated.snapshot.head
