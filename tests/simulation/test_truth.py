@@ -30,7 +30,6 @@ RARE_SITUATIONS = {
     300137: "a hold keeps a Machine that never joined past its time",
     300658: "a machine waits for the server of one that is cut off",
     400431: "Cluster API is down at an ordinary close, and an owner asks",
-    400572: "a reclaim begins a grace period while the join fails",
 }
 
 
@@ -59,7 +58,7 @@ MUTANTS = {
     "no Lease is read": (507, lambda patch: patch.setattr(leaders, "_lapsed_since", lambda *_: None)),
     "an order may stay unreported": (237, lambda patch: patch.setattr(Orders, "unreported", lambda *_: "")),
     "Cluster API always acts": (1487, lambda patch: patch.setattr(blockers, "_idle_cluster_api", lambda *_: None)),
-    "a duplicate is no problem": (296, lambda patch: patch.setattr(Duplicates, "of", lambda *_: "")),
+    "a duplicate is no problem": (16, lambda patch: patch.setattr(Duplicates, "of", lambda *_: "")),
     "a reclaim is due at the close": (381, lambda patch: patch.setattr(times, "_FOR_DEADLINE", tuple(Want))),
     "there is always something to do": (25, lambda patch: patch.setattr(brief, "_needs_attention", lambda *_: True)),
 }

@@ -53,7 +53,8 @@ def drain(judge, at):
 
 
 def lent_from(judge, at):
-    return judge.at(at + JOIN, "lent")
+    # A booking may end the lending again within minutes.
+    return judge.begins("lent", at, late=JOIN, since=at)
 
 
 def guard_stops(judge, at):
@@ -188,7 +189,7 @@ CLAIMS = {
     Claim.OPENS_LATE: both(opens, lambda judge, at: judge.ends(at, "override off")),
     Claim.OPENS_AND_RETRIES: both(opens, hedge),
     Claim.OPENS_DURING_BOOKING: both(opens, lambda judge, at: judge.at(at + JOIN, "deleted")),
-    Claim.OPENS_DURING_GRACE: both(opens, lent_from),
+    Claim.OPENS_DURING_GRACE: both(opens, lambda judge, at: judge.at(at + JOIN, "lent")),
     Claim.LENT_AGAIN: lent_from,
     Claim.BOOKING_BEGINS: unwanted,
     Claim.MUST_BE_BACK: unwanted,

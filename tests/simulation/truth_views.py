@@ -22,7 +22,7 @@ from support.targets import TABLE
 from . import truth_claims as claims
 from .truth_claims import BLOCKERS, CLAIMS, HEDGE, WORDS
 from .truth_plan import ZONE
-from .truth_record import JOIN, Reader
+from .truth_record import Reader
 
 UNKNOWN = "cannot be interpreted:"
 """Begins a truth that no outage excuses."""
@@ -232,7 +232,7 @@ def _of_forecast(lendings, now):
     used = [(start, *rest[1:]) for start, close, *rest in lendings if rest or close is None]
     for start, *end in used:
         if start is not None and start > now:
-            return [("starts", start, lambda judge, at: judge.begins("lent", at, late=JOIN, since=at))]
+            return [("starts", start, claims.lent_from)]
         if end and end[0] > now:
             return [("drain", end[0], claims.drain), ("gone", end[1], _is_gone_by)]
     return []
