@@ -267,14 +267,27 @@ def _is_worker(config: pytest.Config) -> bool:
     return hasattr(config, "workerinput")
 
 
-def _logging_as_it_was():
-    """A command configures logging for its whole process, which the end of ``capture_logs`` undoes only in part.
+@pytest.fixture(scope="session", autouse=True)
+def _uncached_loggers() -> Iterator[None]:
+    """A module's cached logger would keep the configuration of the test that used it first, and hide its records."""
+    configure = structlog.configure
 
-    A logger that is first used in that state fails from then on.
-    """
-    before = structlog.get_config()
+    def configure_without_cache(*arguments: Any, **settings: Any) -> None:
+        configure(*arguments, **settings | {"cache_logger_on_first_use": False})
+
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setattr(structlog, "configure", configure_without_cache)
+        yield
+
+
+def _logging_as_it_was():
+    """A command configures logging for its whole process, which the end of ``capture_logs`` undoes only in part."""
+    before, was_configured = structlog.get_config(), structlog.is_configured()
     yield
-    structlog.configure(**before)
+    if was_configured:
+        structlog.configure(**before)
+    else:
+        structlog.reset_defaults()
 
 
 _logging_of_each_file = pytest.fixture(_logging_as_it_was, scope="module", autouse=True, name="_logging_of_each_file")
