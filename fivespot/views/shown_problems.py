@@ -37,7 +37,7 @@ _WORDS_BY_REASON: Final[dict[str, str]] = {
     Reason.HOST_SILENT: "unreachable",
     Blocker.MANAGER: "without a manager",
     Blocker.CLUSTER_API: "without Cluster API",
-    Blocker.SERVER: "cut off",
+    Blocker.SERVER: "not ready",
     Blocker.DUPLICATE: "listed twice",
 }
 """To people, "late" means that an owner lacks a server, and "not confirmed" that somebody has to check one."""

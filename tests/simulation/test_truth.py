@@ -30,6 +30,7 @@ RARE_SITUATIONS = {
     300137: "a hold keeps a Machine that never joined past its time",
     300658: "a machine waits for the server of one that is cut off",
     400431: "Cluster API is down at an ordinary close, and an owner asks",
+    400572: "a server is reclaimed while its join fails",
 }
 
 

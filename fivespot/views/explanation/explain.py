@@ -237,7 +237,8 @@ def _merged_health(evaluated: Evaluated) -> Health:
         read_failed = each.code is Code.UNREADABLE or each.reason == PROVIDER_UNREADABLE
         is_free_now = reported.late_back and fresh.vacated is not None
         still_late = each.code is Code.LATE and (fresh.late or not fresh.settled) and not is_free_now
-        if read_failed or still_late or each.code in (Code.AT_RISK, Code.OUT_OF_DATE, Code.BLOCKED):
+        still_fails = each.reason == Reason.PROVISIONING_STALLED and fresh.state is State.GRACE
+        if read_failed or still_late or still_fails or each.code in (Code.AT_RISK, Code.OUT_OF_DATE, Code.BLOCKED):
             by_code[each.code] = each
     if evaluated.unattended:
         by_code.setdefault(Code.OUT_OF_DATE, NO_MANAGER)
