@@ -20,6 +20,7 @@ from fivespot.lending.pause import TEXT_BYTES
 from fivespot.lending.problems import describe_risk
 from fivespot.lending.status import Status
 from fivespot.runtime.objects import rfc3339
+from fivespot.views.times import return_of, return_under_way
 
 
 def booking_caveat(status: Status) -> str:
@@ -45,12 +46,14 @@ def caveat(reclaim: Reclaim, situation: Situation, status: Status, now: datetime
         details = clean(status.condition(ConditionType.PAUSED).message, 2 * TEXT_BYTES)
         return f"the machine stays until {blocker} ends ({details})"
     shutdown = forecast.first_shutdown
-    drain_start = now if shutdown is None else shutdown.drain
-    back_at = drain_start + situation.terms.drain + booking_terms(situation.terms.handback).reserve
-    if reclaim.until is None or reclaim.until >= back_at:
+    ending = return_under_way(status, situation, now) if shutdown is None else return_of(shutdown, situation)
+    if ending is None or reclaim.until is None:
         return ""
-    if reclaim.until <= drain_start:
-        return f"it ends before the drain begins at {rfc3339(drain_start)}; reclaim it for longer, or add --now"
+    back_at = ending.back if ending.promised else ending.back + booking_terms(situation.terms.handback).reserve
+    if reclaim.until >= back_at:
+        return ""
+    if reclaim.until <= ending.drain:
+        return f"it ends before the drain begins at {rfc3339(ending.drain)}; reclaim it for longer, or add --now"
     return (
         f"the drain (nodeDrainTimeout) and the teardown may last until {rfc3339(back_at)}, so it can end before the "
         "server is back; reclaim it for longer"

@@ -10,7 +10,7 @@ from typing import Any
 import click
 
 from fivespot.cli.cluster.flags import FLEET_LIMIT, ClusterFlags
-from fivespot.cli.cluster.read_ahead import discover_machines
+from fivespot.cli.cluster.read_ahead import discover_machines, leases
 from fivespot.cli.cluster.selection import Selection
 from fivespot.cli.cluster.session import Session
 from fivespot.cli.console import colours, echo_json, progress, text_width, wrap
@@ -53,7 +53,7 @@ def _on_machines(noun: str) -> Callable[[Callable[..., _Work]], Callable[..., No
                 return await annotator.zones(), await work(annotator)
 
             with progress() as step:
-                zones, results = cluster.reading_ahead(discover_machines).run(run, limit=FLEET_LIMIT)
+                zones, results = cluster.reading_ahead(discover_machines, leases).run(run, limit=FLEET_LIMIT)
             if output == "json":
                 echo_json([result.to_json(noun) for result in results])
             else:
