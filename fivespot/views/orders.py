@@ -90,7 +90,7 @@ def read_orders(head: Head, body: Mapping[str, Any]) -> Orders:
     terms = DeadlineTerms(handback=read_handback(spec), grace=grace, drain=drain, shortest_grace=shortest)
     # Once the manager has let go of a deleted object, it reports no more.
     is_let_go = head.deleting and names.FINALIZER not in head.finalizers
-    return Orders(own, terms, None if is_let_go else last_edit(head, body), _last_write(body, "status"))
+    return Orders(own, terms, None if is_let_go else last_edit(head, body), last_write(body, "status"))
 
 
 def last_edit(head: Head, body: Mapping[str, Any]) -> datetime | None:
@@ -98,10 +98,11 @@ def last_edit(head: Head, body: Mapping[str, Any]) -> datetime | None:
     if not items_at(body, "metadata", "managedFields"):
         return None
     created, deleted = read_instant(head.creation_timestamp), read_instant(head.deletion_timestamp)
-    return max(filter(None, (created, deleted, _last_write(body, ""))), default=None)
+    return max(filter(None, (created, deleted, last_write(body, ""))), default=None)
 
 
-def _last_write(body: Mapping[str, Any], subresource: str) -> datetime | None:
+def last_write(body: Mapping[str, Any], subresource: str) -> datetime | None:
+    """Return when a subresource was last written, or with "" the rest of the object."""
     writes = (
         each for each in items_at(body, "metadata", "managedFields") if text_at(each, "subresource") == subresource
     )

@@ -15,16 +15,21 @@ from fivespot.cli.cluster.flags import (
     ClusterFlags,
 )
 from fivespot.cli.cluster.kinds import OPTIONAL_KINDS, SCHEDULED_MACHINE, find_kind, named_kind
-from fivespot.cli.cluster.read_ahead import discover_schedules
+from fivespot.cli.cluster.read_ahead import discover_schedules, leases
 from fivespot.cli.cluster.session import Session
 from fivespot.cli.cluster.targets import read_target
 from fivespot.cli.cluster.zones import RowZones, zone_for_input, zone_for_output, zones_for_rows
 from fivespot.cli.console import echo_json, table, warn
 from fivespot.contract import clean
+from fivespot.lending.health import REPORT_TIMEOUT
 from fivespot.lending.kinds import ScheduleId
+from fivespot.providers.registry import SHIPPED
 from fivespot.providers.sdk import Override
 from fivespot.runtime import ApiError, ConfigError, Key
+from fivespot.schedule import Zone
+from fivespot.views.orders import last_write
 from fivespot.views.summaries import summarize_machine
+from fivespot.views.wall_clock import local
 
 from .deadlines import deadline_warning, opening_warning
 from .effect import describe, earlier_close, opened_window, predict
@@ -70,6 +75,7 @@ def set_override(
             _report(output, found, message, **facts, written=False)
             return
         warnings = (
+            await _manager_warning(session, found, now, shown_in),
             just_passed_warning(start, entry, now, typed_in),
             replacement_warning(found, entry, now, shown_in),
             await trading_warning(session, found, entry, now),
@@ -92,6 +98,18 @@ def set_override(
             )
 
     _run(schedule, cluster, work)
+
+
+async def _manager_warning(session: Session, found: LiveSchedule, now: datetime, zone: Zone) -> str:
+    left = (await session.leaders(now)).manager_left
+    if left is None:
+        return ""
+    # Only a manager writes the status of a shipped kind, so a later report shows one with another Lease.
+    reported = last_write(found.body, "status") if found.resource.kind in SHIPPED else None
+    if reported is not None and reported > left + REPORT_TIMEOUT:
+        return ""
+    since = f"{local(zone, left):%a %Y-%m-%d %H:%M} {zone.name}"
+    return f"no manager has been running since {since}, so no machine follows this until one runs"
 
 
 async def _handback_warning(
@@ -125,13 +143,16 @@ def clear(schedule: str, *, names: tuple[str, ...], everything: bool, output: st
             _report(output, found, f"{found.label} has no override {which}{others}", removed=[])
             return
         remaining = [entry for entry in found.overrides if entry.name not in chosen]
-        warning = await deadline_warning(session, found.id, earlier_close(found, remaining, now), now)
-        left = replace(await remove_entries(session.client, found, chosen), sources=found.sources)
         zone = await zone_for_output(session, [found.id])
+        warnings = (
+            await _manager_warning(session, found, now, zone),
+            await deadline_warning(session, found.id, earlier_close(found, remaining, now), now),
+        )
+        left = replace(await remove_entries(session.client, found, chosen), sources=found.sources)
         message = f"Removed override {', '.join(chosen)}. {describe(left, left.overrides, now, zone)}."
         if coming:
             message += f" What has not begun stays; --all or --name removes: {', '.join(coming)}."
-        _report(output, found, message, warning, removed=chosen)
+        _report(output, found, message, "\n".join(filter(None, warnings)), removed=chosen)
         for name in chosen:
             foreign = [m for m in managers.get(name, ()) if not m.startswith(FIELD_MANAGER)]
             if foreign:
@@ -244,4 +265,4 @@ def _run(schedule: str, cluster: ClusterFlags, work: Callable[[Session, LiveSche
             sources = [each.decode() for each in (await with_dependencies(session, first, obj))[1:]]
         await work(session, LiveSchedule(target.resource, target.key, obj.decode(), sources))
 
-    cluster.reading_ahead(discover_schedules).run(find_and_work)
+    cluster.reading_ahead(discover_schedules, leases).run(find_and_work)

@@ -101,6 +101,18 @@ def test_a_stopped_manager_is_one_finding_whatever_it_has_left_undone(lab):
     assert problem["message"] in lab.rig.json("timeline lab-1")["machines"][0]["note"]
 
 
+@pytest.mark.parametrize("stopped", [True, False])
+def test_a_change_of_overrides_warns_only_if_no_manager_will_follow_it(lab, stopped):
+    lend(lab)
+    leave_lease(lab, MANAGER_LEASE)
+    if stopped:
+        lab.rig.do(lab.manager.kill())
+    # A manager with another Lease has reported the close by then.
+    lab.until(2, "08:00")
+    for line in ("override set tbss/nights --on --for 3h", "override clear tbss/nights"):
+        assert ("no manager" in lab.rig.json(line).get("warning", "")) is stopped
+
+
 def test_a_server_that_is_cut_off_is_one_finding_in_the_words_of_why(lab):
     lend(lab)
     lab.run("reclaim lab-1 --for 3h")
