@@ -173,6 +173,8 @@ class Kubelet:
                 # What is refused is tried again, as the real programs do.
                 with suppress(ApiError, LookupError, OSError):
                     self._step(name, pod)
+            with suppress(ApiError):
+                _begin_joins(self._plane.api)
 
     def _step(self, name: str, pod: Json) -> None:
         app, [container] = pod["metadata"]["labels"].get("app"), pod["spec"]["containers"]
@@ -197,6 +199,22 @@ class Kubelet:
             stack.push(program)
             program.start(wait=False)
         self._running[name] = stack, program
+
+
+def _begin_joins(api: Api) -> None:
+    """Report on each new Machine as Cluster API does. ``doctor`` would otherwise find that none runs."""
+    for machine in api.list(*MACHINES):
+        metadata = machine["metadata"]
+        if not machine.get("status", {}).get("conditions"):
+            since = metadata["creationTimestamp"]
+            ready = {
+                "type": "Ready",
+                "status": "False",
+                "reason": "NotReady",
+                "message": "",
+                "lastTransitionTime": since,
+            }
+            api.patch_status(*MACHINES, metadata["name"], metadata["namespace"], {"conditions": [ready]})
 
 
 def _hold_lease(api: Api, pod: str) -> bool:
