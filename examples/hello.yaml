@@ -4,7 +4,9 @@ kind: Job
 metadata: {name: hello}
 spec:
   podFailurePolicy:  # an eviction does not count as a failure
-    rules: [{action: Ignore, onPodConditions: [{type: DisruptionTarget, status: "True"}]}]
+    rules:
+      - {action: Ignore, onPodConditions: [{type: DisruptionTarget, status: "True"}]}
+      - {action: Ignore, onPodConditions: [{type: TerminatedByKueue, status: "True"}]}
   template:
     spec:
       nodeSelector: {node.cluster.x-k8s.io/pool: lab}  # asks for a lent node

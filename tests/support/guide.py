@@ -14,6 +14,7 @@ LEND = DOCS / "guides/lend-a-server.md"
 RUN_JOBS = DOCS / "guides/run-jobs.md"
 LAB = (DOCS.parent / "manifests/examples/lab.yaml").read_text()
 HELLO = (DOCS.parent / "examples/hello.yaml").read_text()
+KUEUE = (DOCS.parent / "examples/kueue.yaml").read_text()
 
 _CHANGE = re.compile(r"^```text\n( *# (\S+), (above|below|in place of) (\S+)\n.*?)^```$", re.MULTILINE | re.DOTALL)
 

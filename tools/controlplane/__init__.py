@@ -9,6 +9,7 @@ from .core_manager import FAST_GATES, CoreManager
 from .crds import cluster_api_crds, machine_crds, read_crds, stand_in_crds
 from .goprogram import CONTROLLER_RUNTIME, FLUX_SYNC, build_go_program
 from .gotool import GoUnavailable
+from .kueue import kueue_crds
 from .ports import free_ports
 from .process import ControlPlaneFailed
 from .server import ControlPlane, KubectlFailed
@@ -37,6 +38,7 @@ __all__ = [
     "clusterctl",
     "free_ports",
     "kubernetes_version",
+    "kueue_crds",
     "machine_crds",
     "on_newest_kubernetes",
     "read_crds",

@@ -23,6 +23,7 @@ from . import (
     cluster_api_crds,
     cluster_api_version,
     kubernetes_version,
+    kueue_crds,
     on_newest_kubernetes,
 )
 from . import read_crds as read_crds_of
@@ -73,6 +74,7 @@ def main(arguments: list[str] | None = None) -> int:
 def _build(version: str) -> None:
     build(version)
     cluster_api_crds()
+    kueue_crds()
     build_cluster_api()
     build_clusterctl()
     if on_newest_kubernetes():

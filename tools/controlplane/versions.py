@@ -14,6 +14,8 @@ NEWEST_KUBERNETES = "1.37.2"
 """The release that the embedded API server implements, and that the release check runs on."""
 ETCD = "3.7.0"
 DEFAULT_CLUSTER_API = "1.14.2"
+KUEUE = "0.17.8"
+"""The release whose CRDs the shipped queue is checked against."""
 
 NO_PROGRAMS = "FIVESPOT_NO_PROGRAMS"
 """The environment variable with which a test run rules out every program that has to be built or fetched."""
