@@ -191,9 +191,9 @@ class Coverage:
 
     def review(self, verdict: Verdict, at: datetime, context: Context) -> Verdict:
         """Add ``status.calendar`` to a verdict, and warn if an update of the data removes open time."""
-        extended, lag = self._last_listed_date if self._endless else self._extend_until, self._own.lag_time
+        extended = self._last_listed_date if self._endless else self._extend_until
         return review_update(
-            self._data, lag, verdict, at, context, extended=extended, continued=self._with_provisional_holidays
+            self._data, self._own, verdict, at, context, extended=extended, continued=self._with_provisional_holidays
         )
 
     def _compute_horizon(self) -> datetime:

@@ -20,8 +20,11 @@ from fivespot.providers.sdk import Context, Verdict
 from fivespot.runtime import Condition, find_condition
 from fivespot.runtime.objects import parse_rfc3339
 from fivespot.schedule import ScheduleError
+from fivespot.schedule.grammar import DAY
 from fivespot.schedule.market.catalog import Catalog
 from fivespot.schedule.market.exchange import Exchange, read_exchange, withdrawn_dates
+from fivespot.schedule.market.rules import MarketCalendar
+from fivespot.schedule.market.timeline import closed_spans
 
 from .spec import CALENDAR_CHANGED
 
@@ -34,7 +37,7 @@ _SHOWN: Final = 5
 
 def review_update(
     exchange: Exchange,
-    lag: timedelta,
+    own: MarketCalendar,
     verdict: Verdict,
     at: datetime,
     context: Context,
@@ -47,16 +50,17 @@ def review_update(
     Dates that lose open time are listed in ``status.calendar.withdrawn`` and in condition CalendarChanged. If the
     update cuts a running session short, the schedule stays active for up to :data:`NOTICE`.
 
+    :param own: the spec's calendar. An update removes nothing from a time that this closes or replaces.
     :param extended: the date up to which the schedule follows the usual week where the data has ended.
     :param continued: adds the holidays that the schedule assumes there.
     """
     stored: Mapping[str, Any] = context.status.get("calendar") or {}
     if stored.get("code") != exchange.code:
         stored = {}
-    today = exchange.date_at(at - lag)
+    today = exchange.date_at(at - own.lag_time)
     withdrawn = [day for day in stored.get("withdrawn") or () if day >= str(today)]
     if stored.get("revision") != _revision(exchange):
-        removed, restored = _differences(stored, exchange, at - lag, extended, continued)
+        removed, restored = _differences(stored, exchange, own, at - own.lag_time, extended, continued)
         withdrawn = sorted((set(withdrawn) - restored) | removed)[:_MAX_STORED_DATES]
         closes = _delayed_closing(verdict, at, context) if removed else None
         if closes is not None:
@@ -99,14 +103,24 @@ def _revision(exchange: Exchange) -> str:
 
 
 def _differences(
-    stored: Mapping[str, Any], new: Exchange, at: datetime, extended: date, continued: Callable[[Exchange], Exchange]
+    stored: Mapping[str, Any],
+    new: Exchange,
+    own: MarketCalendar,
+    at: datetime,
+    extended: date,
+    continued: Callable[[Exchange], Exchange],
 ) -> tuple[set[str], set[str]]:
     """Return the dates that lose open time in the update, and those that gain some."""
     old = recorded_exchange(stored)
     if old is None:
         return set(), set()
     old, new = (replace(each, last=max(each.last, extended)) for each in map(continued, (old, new)))
-    return set(map(str, withdrawn_dates(old, new, at))), set(map(str, withdrawn_dates(new, old, at)))
+    closed = [
+        (new.zone.instant_of(day * DAY + start), new.zone.instant_of(day * DAY + end))
+        for day, spans in closed_spans(own).items()
+        for start, end in spans
+    ]
+    return set(map(str, withdrawn_dates(old, new, at, closed))), set(map(str, withdrawn_dates(new, old, at)))
 
 
 def _delayed_closing(verdict: Verdict, at: datetime, context: Context) -> datetime | None:

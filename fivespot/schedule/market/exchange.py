@@ -7,7 +7,7 @@ starts, such as ``17:00-16:00``, opens on the evening before its trade date.
 from __future__ import annotations
 
 import re
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from datetime import date, datetime, timedelta
 from functools import lru_cache
@@ -18,7 +18,7 @@ from fivespot.schedule.civil import Zone, date_of, day_of
 from fivespot.schedule.errors import GrammarError
 from fivespot.schedule.fields import Fields, text, text_of, within
 from fivespot.schedule.grammar import DAY, DAYS, format_time, parse_date, parse_days, parse_time
-from fivespot.schedule.intervals import Interval, clip, seconds_of, subtract
+from fivespot.schedule.intervals import Interval, clip, merge, seconds_of, subtract
 from fivespot.schedule.zones import load_zone
 
 Hours = tuple[Interval, ...]
@@ -100,12 +100,15 @@ class Exchange:
         }
 
 
-def withdrawn_dates(old: Exchange, new: Exchange, at: datetime) -> Iterator[date]:
-    """Yield the trade dates, within both calendars, on which ``new`` removes open time after ``at``."""
+def withdrawn_dates(old: Exchange, new: Exchange, at: datetime, closed: Sequence[Interval] = ()) -> Iterator[date]:
+    """Yield the trade dates, within both calendars, on which ``new`` removes open time after ``at``.
+
+    :param closed: times that do not count as open in ``old``, in seconds from 1970.
+    """
     day, now = max(old.first, new.first, old.date_at(at)), seconds_of(at)
     while day <= min(old.last, new.last):
         if (old.hours(day), old.zone) != (new.hours(day), new.zone):
-            kept = new.sessions(day)
+            kept = merge([*new.sessions(day), *closed])
             if any(clip(subtract(session, kept), now, session[1]) for session in old.sessions(day)):
                 yield day
         day += timedelta(days=1)
