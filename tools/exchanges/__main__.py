@@ -48,8 +48,8 @@ def main() -> int:
         exchange = Exchange(code, entry["name"], release, zone, last, weeks, dates, source.names)
         files[DATA / f"{code}.json"] = _json(exchange.document())
         fingerprints[code] = fingerprint(source.instants)
-        if entry.get("provisional"):
-            expected[code] = _provisional(exchange, entry["compare"]["holidays"])
+        if "provisional" in entry:
+            expected[code] = _provisional(exchange, entry["compare"]["holidays"], entry["provisional"])
         found = _compare(entry, source, date(table["compared_from"], 1, 1), last)
         if found != entry.get("differences", []) or (found and "decision" not in entry):
             undecided.append(f"[exchange.{code}]\ndifferences = {_json(found)}")
@@ -58,7 +58,7 @@ def main() -> int:
     print(file=sys.stderr)
     files[FINGERPRINTS] = _json(fingerprints)
     files[DATA.with_name(provisional.FILE)] = _json(expected)
-    files[PAGE] = _page(table, expected)
+    files[PAGE] = _page(table, expected, now.year)
 
     for line in (*undecided, *removals):
         print(line)
@@ -84,9 +84,8 @@ def _compare(entry: dict[str, Any], source: sources.Calendar, first: date, last:
     return found
 
 
-def _provisional(exchange: Exchange, name: str) -> dict[str, Any]:
-    """Return the holidays of the year after the horizon. A wrong one costs a trading day, so estimates stay open."""
-    year = exchange.last.year + 1
+def _provisional(exchange: Exchange, name: str, year: int) -> dict[str, Any]:
+    """Return the expected holidays of a year. A wrong one costs a trading day, so estimates stay open."""
     named = {day: text for day, text in sources.named_holidays(name, year).items() if exchange.usual(day)}
     fixed, estimated = split_estimated(named)
     return {
@@ -97,13 +96,18 @@ def _provisional(exchange: Exchange, name: str) -> dict[str, Any]:
     }
 
 
-def _page(table: dict[str, Any], expected: dict[str, Any]) -> str:
+def _page(table: dict[str, Any], expected: dict[str, Any], year: int) -> str:
     entries = table["exchange"]
+    ended = ", ".join(f"`{code}`" for code, entry in entries.items() if entry["horizon"] < year)
+    remedy = (
+        "A schedule for one of them is not Ready unless you [continue its calendar](#continuing-after-the-horizon)."
+    )
     libraries = sorted({library for entry in entries.values() for library in entry.get("compare", ())})
     lines = [
         PAGE.read_text("utf-8").partition(MARK)[0] + MARK,
         "\n## Exchanges\n",
         f"{len(entries)} calendars of {sources.release('exchange_calendars')}, from {table['first_year']} on.\n",
+        *([f"**These calendars ended before {year}: {ended}.**", f"{remedy}\n"] if ended else []),
         "| Code | Exchange | Horizon | Basis | Compared with | Note |",
         "|---|---|---|---|---|---|",
     ]
@@ -122,6 +126,7 @@ def _page(table: dict[str, Any], expected: dict[str, Any]) -> str:
         *(
             f"| `{code}` | {each['lastDate']} | {len(each['holidays'])} | {', '.join(each['estimated'])} |"
             for code, each in expected.items()
+            if entries[code]["provisional"] > entries[code]["horizon"]
         ),
         "\n## Differences\n",
         f"Every difference from {table['compared_from']} to the horizon, between the packaged data (here) and",

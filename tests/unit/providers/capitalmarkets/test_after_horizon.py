@@ -113,6 +113,41 @@ def test_newer_data_announces_only_what_the_provisional_calendar_had_open():
     assert verdict.status["calendar"]["withdrawn"] == ["2027-08-10"]
 
 
+def test_an_upgrade_to_the_packaged_data_does_not_announce_holidays_that_were_provisional():
+    at = instant("2027-01-05T00:00Z")
+    old, new = market(data(), **SESSIONS), market(Catalog().get("XSES"), **SESSIONS)
+    status = old.review(decide(old, at), at, Context("ns", "a")).status
+    withdrawn = new.review(decide(new, at), at, Context("ns", "a", status=status)).status["calendar"]["withdrawn"]
+    assert withdrawn == ["2027-02-05", "2027-12-24", "2027-12-31"]  # the half days
+
+
+@pytest.mark.parametrize(
+    ("hours", "becomes", "entries", "announced"),
+    [
+        ("09:00-17:00", "closed", {"holidays": ["2027-08-10"]}, False),
+        ("09:00-17:00", "closed", {"holidays": ["2027-08-11"]}, True),
+        ("09:00-17:00", "09:00-12:00", {"earlyCloses": [{"date": "2027-08-10", "close": "12:00"}]}, False),
+        ("09:00-17:00", "09:00-12:00", {"earlyCloses": [{"date": "2027-08-10", "close": "12:30"}]}, True),
+        ("09:00-17:00", "11:00-17:00", {"lateOpens": [{"date": "2027-08-10", "open": "11:00"}]}, False),
+        (
+            "09:00-17:00",
+            "closed",
+            {"specialSessions": [{"date": "2027-08-10", "start": "09:00", "end": "10:00"}]},
+            False,
+        ),
+        ("17:00-16:00", "closed", {"holidays": ["2027-08-10"]}, True),  # the evening before
+        ("17:00-16:00", "closed", {"holidays": ["2027-08-09", "2027-08-10"]}, False),
+    ],
+)
+def test_data_that_catches_up_with_the_spec_is_not_announced(hours, becomes, entries, announced):
+    at, week, spec = instant("2027-01-05T00:00Z"), {"mon-fri": hours}, {"extendUntil": "2027-12-31", **entries}
+    old = market(data(hours=week), **spec)
+    new = market(data(last="2027-12-31", hours=week, dates={"2027-08-10": becomes}), **spec)
+    status = old.review(decide(old, at), at, Context("ns", "a")).status
+    conditions = new.review(decide(new, at), at, Context("ns", "a", status=status)).conditions
+    assert [each.type for each in conditions] == ["CalendarChanged"] * announced
+
+
 @pytest.mark.parametrize(
     ("code", "spec", "years"),
     [

@@ -77,6 +77,23 @@ def test_hours_are_those_of_the_publications_in_the_documentation(code: str, day
     assert {format_hours(CATALOG.get(code).hours(date.fromisoformat(day))) for day in days.split()} == {hours}
 
 
+@pytest.mark.parametrize(
+    ("code", "day", "hours"),
+    [
+        ("XMIL", "2026-12-31", "closed"),
+        ("XMIL", "2027-12-31", "09:00-14:05"),
+        ("XBOM", "2027-03-22", "closed"),
+        ("XDFM", "2027-05-18", "closed"),
+        ("XIDX", "2027-03-15", "closed"),
+        ("XSES", "2027-02-05", "09:00-12:00"),
+        ("XSHG", "2027-10-07", "closed"),
+        ("XTAI", "2027-02-03", "closed"),
+    ],
+)
+def test_the_data_has_what_was_announced_at_the_end_of_2026(code: str, day: str, hours: str) -> None:
+    assert format_hours(CATALOG.get(code).hours(date.fromisoformat(day))) == hours
+
+
 LONGER = [{"days": ["mon-fri"], "start": "07:00", "end": "18:00"}]
 
 
