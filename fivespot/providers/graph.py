@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping
+from collections.abc import Collection, Iterable, Mapping
 from typing import Any, Final
 
 from fivespot.providers.grants import is_granted
@@ -38,15 +38,23 @@ class ReferenceGraph:
         self.objects: dict[Target, Mapping[str, Any]] = {}
         self.unreadable: set[Target] = set()
         self.edges: dict[Target, list[Target]] = {}
-        self._root = root
+        self.root = root
+        self.targets = list(targets)
         self._cycle = cycle
         self._heights: dict[Target, int] = {}
-        self.depth = max((self._visit(target, (root,)) for target in targets), default=0)
+        self.depth = max((self._visit(target, (root,)) for target in self.targets), default=0)
         """The number of references in the longest chain."""
+
+    def leads_to(self, start: Target, ends: Collection[Target]) -> bool:
+        """Whether a schedule is one of ``ends``, or builds on one."""
+        below = {start}
+        for _ in range(LONGEST_CHAIN):
+            below |= {member for each in below for member in self.edges.get(each, ())}
+        return not below.isdisjoint(ends)
 
     def _visit(self, target: Target, path: tuple[Target, ...]) -> int:
         """Return the number of schedules in the longest chain that begins with the target."""
-        if target == self._root:
+        if target == self.root:
             chain = " -> ".join(self._shown(step) for step in (*path, target))
             raise NoVerdict(self._cycle, f"the references form a cycle: {chain}; remove one of them", retry=_RETRY)
         if target in path:
@@ -85,4 +93,4 @@ class ReferenceGraph:
 
     def _shown(self, target: Target) -> str:
         # Names in other namespaces are not the tenant's to see.
-        return str(target) if target.namespace == self._root.namespace else "a schedule of another namespace"
+        return str(target) if target.namespace == self.root.namespace else "a schedule of another namespace"

@@ -7,10 +7,12 @@ from typing import Final
 from fivespot.api import ConditionType
 from fivespot.lending.status import StatedCondition, Status
 
+_INHERITED: Final = "InheritedWarnings"
 _TYPES: Final = (
     "SpecWarnings",
     "FeedWarnings",
     "MemberWarnings",
+    _INHERITED,
     "CalendarEnding",
     "CalendarChanged",
     "CalendarProvisional",
@@ -20,6 +22,11 @@ _TYPES: Final = (
 def schedule_warnings(status: Status) -> list[StatedCondition]:
     """Return the warning conditions that are True in a schedule's status."""
     return [each for each in map(status.condition, _TYPES) if each.is_true]
+
+
+def own_warnings(status: Status) -> list[StatedCondition]:
+    """Return the warnings without those that are passed on from another schedule, which reports them itself."""
+    return [each for each in schedule_warnings(status) if each.type != _INHERITED]
 
 
 def warnings_for_machines(status: Status) -> list[StatedCondition]:

@@ -32,7 +32,7 @@ from fivespot.views.blockers import Surroundings, health_at, stale_schedule
 from fivespot.views.leaders import NO_LAPSE, Leaders
 from fivespot.views.orders import Orders, last_edit, read_orders
 from fivespot.views.plain_words import plain
-from fivespot.views.schedule_warnings import schedule_warnings, warnings_for_machines
+from fivespot.views.schedule_warnings import own_warnings, schedule_warnings, warnings_for_machines
 from fivespot.views.shown_problems import (
     problem_line,
     problem_word,
@@ -57,7 +57,8 @@ class ScheduleSummary:
     :param reported: whether a controller has written a verdict or a Ready condition.
     :param outdated: whether the status is that of an earlier spec.
     :param warnings: the messages of its conditions that ask for attention.
-    :param warning_for_machines: the same, without what the status of its machines repeats.
+    :param own_warnings: the same, without what it passes on from other schedules.
+    :param warning_for_machines: the warnings without what the status of its machines repeats.
     :param sources: the schedules that its spec refers to.
     :param edited: when it was last written, apart from its status, if that is known.
     :param override_ends_next: its next change is the end of an override, which may fall anywhere in a window.
@@ -72,6 +73,7 @@ class ScheduleSummary:
     since: datetime | None
     next: datetime | None
     warnings: str
+    own_warnings: str
     warning_for_machines: str
     sources: tuple[ScheduleId, ...]
     edited: datetime | None = None
@@ -124,6 +126,7 @@ def summarize_schedule(kind: str, obj: Object) -> ScheduleSummary:
         since=read_instant(display.last_transition_time),
         next=read_instant(status.raw.get("nextTransitionTime")),
         warnings="; ".join(each.message for each in schedule_warnings(status)),
+        own_warnings="; ".join(each.message for each in own_warnings(status)),
         warning_for_machines="; ".join(each.message for each in warnings_for_machines(status)),
         sources=tuple(dict.fromkeys(sources)),
         edited=last_edit(head, body) if outdated else None,

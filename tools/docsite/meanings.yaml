@@ -27,6 +27,7 @@ conditions:
   CalendarChanged: New exchange data removed or shortened a future session. Comes with a Warning event.
   FeedWarnings: An event of a feed has no length, time zones disagree, or a filter selects nothing.
   MemberWarnings: A composite has a change freeze under `not`, so its machines run only during the freeze. Or it has a market under `not`, and a setting lets its machines run during trading. Comes with a Warning event.
+  InheritedWarnings: A member, base or source of the schedule has `SpecWarnings`, at any depth. Comes with a Warning event.
   TargetResolved: The capacity's target exists, or can be created, and may be written.
   CapacityWritten: The target has the wanted number.
   HandbackComplete: Nothing above the inactive capacity is in use.

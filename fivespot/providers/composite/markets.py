@@ -103,7 +103,7 @@ def market_warnings(rule: Composition, graph: ReferenceGraph, namespace: str, at
             yield f"{use.field}: {name} {problem}"
     for (target, under_not), use in uses.items():
         lends = target.kind != _MARKET and _is_overridden(graph.objects.get(target, {}), at, active=not under_not)
-        if lends and _leads_to(graph, target, negated):
+        if lends and graph.leads_to(target, negated):
             name = str(target) if target.namespace == namespace else "a mirrored schedule"
             yield (
                 f"{use.field}: {name} has an override that turns it {'off' if under_not else 'on'}, so machines run "
@@ -115,13 +115,6 @@ def _is_overridden(body: Mapping[str, Any], at: datetime, *, active: bool) -> bo
     """Whether an override gives a schedule this verdict, now or later."""
     records = read_records(section(body, "status").get("overrides")).values()
     return any(each.active is active and at < (each.end or NEVER) for each in records)
-
-
-def _leads_to(graph: ReferenceGraph, target: Target, markets: Collection[Target]) -> bool:
-    below = {target}
-    for _ in range(LONGEST_CHAIN):
-        below |= {member for each in below for member in graph.edges.get(each, ())}
-    return not below.isdisjoint(markets)
 
 
 def _reference_paths(rule: Composition, graph: ReferenceGraph, namespace: str) -> dict[tuple[Target, bool], _Path]:

@@ -16,6 +16,7 @@ from typing import Any, Final
 
 from fivespot.contract import Reference
 from fivespot.providers.graph import ReferenceGraph
+from fivespot.providers.inherited import INHERITED_WARNINGS, inherited_warnings
 from fivespot.providers.references import Target, no_verdict
 from fivespot.providers.sdk import SCHEDULES, Context, NoVerdict, Provider, Resolved, Unreadable, Unresolved, Verdict
 from fivespot.providers.sdk.verdict import NEVER, PartialOutlook
@@ -102,7 +103,7 @@ def decide(rule: Composition, at: datetime, context: Context, *, specs: Specs) -
         verdict,
         reason=_reason(rule, evaluation, verdict.active, at),
         message=_message(rule, by_reference, at, frozen_members(rule, context)),
-        conditions=_warnings(rule, graph, namespace, at),
+        conditions=(*_warnings(rule, graph, namespace, at), *inherited_warnings(graph)),
         again=at + timedelta(seconds=LATE_SECONDS) if late is not None or lookahead.timed_out else verdict.again,
         foreseen=False,
         status=status,
@@ -209,7 +210,7 @@ PROVIDER: Final = Provider(
     short_names=("composite",),
     description="A schedule that combines other schedules of its namespace: all, any, none or at least some of them.",
     reads=(SCHEDULES,),
-    conditions=(MEMBER_WARNINGS,),
+    conditions=(MEMBER_WARNINGS, INHERITED_WARNINGS),
 )
 
 

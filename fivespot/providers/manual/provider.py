@@ -12,6 +12,7 @@ from fivespot.api.types import ApiModel
 from fivespot.providers.composite.lookahead import Specs
 from fivespot.providers.composite.members import follow, partial_outlook_of
 from fivespot.providers.graph import ReferenceGraph
+from fivespot.providers.inherited import INHERITED_WARNINGS, inherited_warnings
 from fivespot.providers.references import LONGEST_CHAIN, LocalReference, Target, no_verdict, targets_of
 from fivespot.providers.sdk import (
     SCHEDULES,
@@ -85,6 +86,7 @@ def decide(spec: ManualScheduleSpec, at: datetime, context: Context, *, specs: S
         verdict,
         reason=f"Base{says.capitalize()}",
         message=f"{target} is {says}{verdict.message}",
+        conditions=inherited_warnings(graph),
         calendar_end=reading.calendar_end and reading.calendar_end.of(f"{base.kind}/{base.name}"),
     )
 
@@ -123,6 +125,7 @@ PROVIDER: Final = Provider(
     columns=(Column("Enabled", "boolean", ".spec.enabled"), Column("Base", "string", ".spec.base.name")),
     description="A schedule that is decided by hand: a switch, or another schedule with overrides on top of it.",
     reads=(SCHEDULES, MANUAL_SCHEDULES),
+    conditions=(INHERITED_WARNINGS,),
 )
 
 

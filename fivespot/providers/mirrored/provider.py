@@ -14,6 +14,7 @@ from fivespot.providers.composite.lookahead import Specs
 from fivespot.providers.composite.members import follow, partial_outlook_of
 from fivespot.providers.grants import is_granted
 from fivespot.providers.graph import ReferenceGraph
+from fivespot.providers.inherited import INHERITED_WARNINGS, inherited_warnings
 from fivespot.providers.references import LocalReference, Target, no_verdict
 from fivespot.providers.sdk import SCHEDULES, ApiModel, Column, Context, NoVerdict, Provider, Resolved, Verdict
 from fivespot.providers.settings import DNS_LABEL_PATTERN, ProviderSettings
@@ -85,6 +86,7 @@ def decide(spec: MirroredScheduleSpec, at: datetime, context: Context, *, specs:
         reason=f"Source{state.capitalize()}",
         message=f"{named} is {state}{verdict.message}",
         status={"hops": graph.depth},
+        conditions=inherited_warnings(graph),
         calendar_end=resolution.calendar_end and resolution.calendar_end.of(named),
     )
 
@@ -100,6 +102,7 @@ PROVIDER: Final = Provider(
     columns=(Column("From", "string", ".spec.source.namespace"), Column("Source", "string", ".spec.source.name")),
     description="A schedule that follows one of another namespace, where a ScheduleGrant allows it.",
     reads=(SCHEDULES,),
+    conditions=(INHERITED_WARNINGS,),
 )
 
 

@@ -124,14 +124,14 @@ async def check_providers(scope: Scope, result: CheckResult) -> None:
                 else f"{kind} has a controller of its own. Check that it runs, and may write the status."
             )
             result.error("ProviderSilent", f"{schedule} {problem}", advice, cause=Cause(kind, schedule))
-        elif summary.warnings:
+        elif summary.own_warnings:
             advice = "Check that it does what you mean:"
             result.warning(
                 "ScheduleWarning",
-                f"{schedule}: {summary.warnings}",
+                f"{schedule}: {summary.own_warnings}",
                 advice,
                 f"fivespot timeline {schedule}",
-                cause=Cause(summary.warnings, schedule),
+                cause=Cause(summary.own_warnings, schedule),
             )
     kinds = {schedule.kind for schedule in listed.objects}
     result.summary = f"{count(len(listed.objects), 'schedule')} of {count(len(kinds), 'kind')}, none failing or late"

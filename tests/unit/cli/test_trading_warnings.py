@@ -2,6 +2,7 @@
 
 import asyncio
 import json
+from contextlib import nullcontext
 from datetime import UTC, datetime
 
 import pytest
@@ -13,7 +14,7 @@ from fivespot.testing.virtual_time import VirtualTimeLoop
 from fivespot.ui.rows import STATUS_ONLY, schedule_row
 from simulation.trading_floor import trading_floor
 from support.rig import in_memory
-from support.schedule_kinds import MANUAL, body, composite, ref
+from support.schedule_kinds import MANUAL, Schedules, body, composite, grant, mirror, ref
 from support.trading import example
 from unit.cli.timeline.samples import run, shown, write
 
@@ -25,12 +26,15 @@ def open_floor(monkeypatch):
     """The value starts the manual's trading floor, and returns a rig that runs commands in it."""
     stop, tasks = asyncio.Event(), []
 
-    def start(time, objects=None):
+    def start(time, objects=None, mirrored=()):
         async def host():
             async with trading_floor(time, objects or example()) as floor:
-                await asyncio.sleep(120)
-                started.set_result(floor)
-                await stop.wait()
+                schedules = Schedules(floor.cluster)
+                await schedules.create(*mirrored)
+                async with schedules.manager("MirroredSchedule") if mirrored else nullcontext():
+                    await asyncio.sleep(120)
+                    started.set_result(floor)
+                    await stop.wait()
 
         async def connect(**_):
             return floor.cluster.connect("cli")
@@ -107,6 +111,40 @@ def test_the_override_acts_and_the_command_in_its_warning_undoes_it(open_floor):
     assert rig.find_machine() is None
 
 
+HALF_DAY_TYPO = {"earlyCloses": [{"date": "2027-02-11", "close": "02:30"}]}
+RACK_VIEWS = ("why rack-1", "why rack-1 -o json", "why sms/racks", "why --all", "tree")
+
+
+def doctor_findings(rig, namespace):
+    return said(rig, f"doctor --strict -n {namespace} -o json").count("ScheduleWarning")
+
+
+@pytest.mark.costly
+@pytest.mark.contract("C6.2")
+def test_a_typo_in_the_market_shows_at_its_racks_and_is_one_finding(open_floor):
+    objects = example()
+    objects["nyse"]["spec"] |= HALF_DAY_TYPO
+    rig = open_floor(EVENING, objects)
+    assert [view for view in RACK_VIEWS if "earlyCloses" not in said(rig, view)] == []
+    assert "Nothing" not in said(rig, "why rack-1")
+    [schedule] = rig.do(rig.client.list(shipped_resource("CompositeSchedule")))
+    assert "earlyCloses" in schedule_row("CompositeSchedule", schedule).warning
+    assert doctor_findings(rig, "default") == 1
+
+
+@pytest.mark.costly
+@pytest.mark.contract("C6.2")
+def test_a_typo_in_a_mirrored_market_shows_without_its_text_and_is_a_finding_only_for_its_owner(open_floor):
+    objects = example()
+    source = body("CapitalMarketsSchedule", "calendars/nyse", objects.pop("nyse")["spec"] | HALF_DAY_TYPO)
+    objects["after-hours"]["spec"]["not"] = [ref(ours := mirror("ours", source))]
+    rig = open_floor(EVENING, objects, mirrored=(source, grant(source, "default"), ours))
+    for view in RACK_VIEWS:
+        answer = said(rig, view)
+        assert ("SpecWarnings" in answer, "earlyCloses" in answer) == (True, False), view
+    assert [doctor_findings(rig, namespace) for namespace in ("default", "calendars")] == [0, 1]
+
+
 @pytest.mark.costly
 def test_each_view_shows_the_warning_of_the_schedule_once(open_floor):
     objects = example()
@@ -145,7 +183,7 @@ def test_why_gives_the_cause_of_a_member_at_any_depth(open_floor):
 @pytest.mark.parametrize(
     ("member", "start", "words"),
     [
-        (market("XSHG"), "2027-02-08", "provisional"),
+        (market("XKLS"), "2027-02-08", "provisional"),
         (market("XNYS", earlyCloses=[{"date": "2027-02-10", "close": "01:00"}]), "2027-02-09", "2027-02-10"),
     ],
 )
