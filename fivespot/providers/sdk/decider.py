@@ -135,7 +135,7 @@ class Decider(Generic[Spec]):
                 guard = HungCallGuard(self._wake, limit)
                 guard.named = overran and partial(self._report_overrun, overran, limit)
                 with guard:
-                    verdict = _validate_verdict(await self._call(prepared, at, context), at)
+                    return self._accept(await self._call(prepared, at, context), at)
         except HungCallError as error:
             return DecisionFailure(DECISION_TIMED_OUT, str(error), doubt=NOTHING_KNOWN)
         except _ERRORS as error:
@@ -143,8 +143,6 @@ class Decider(Generic[Spec]):
             if isinstance(error, asyncio.CancelledError) and task is not None and task.cancelling():
                 raise
             return _timeout_failure(self._provider.timeout) if limit.expired() else failure_of("the decision", error)
-        # A verdict without ``until`` may change with any answer from the outside source.
-        return verdict if verdict.until is not None else replace(verdict, foreseen=False)
 
     def _report_overrun(self, overran: Callable[[DecisionFailure], None], limit: asyncio.Timeout, remedy: str) -> None:
         # Otherwise the decision was cancelled by a shutdown, or by the loss of the Lease.
@@ -199,7 +197,7 @@ class Decider(Generic[Spec]):
     def _steps(self, prepared: PreparedSpec, at: datetime, context: Context) -> _Steps:
         try:
             found = self._call(prepared, at, context)
-            return _validate_verdict((yield from found) if self._provider.pauses else found, at)
+            return self._accept((yield from found) if self._provider.pauses else found, at)
         except _ERRORS as error:
             return failure_of("the decision", error)
 
@@ -226,7 +224,7 @@ class Decider(Generic[Spec]):
             try:
                 if provider.pure:
                     if at not in decided:
-                        decided[at] = _validate_verdict(self._call(prepared, at, context), at)
+                        decided[at] = self._accept(self._call(prepared, at, context), at)
                     return decided[at]
                 if base.rule is not None and (later := base.rule(at)) is not None:
                     return _validate_verdict(later, at)
@@ -242,6 +240,12 @@ class Decider(Generic[Spec]):
         if self._provider.takes_context:
             return self._provider.decide(prepared.rule, at, context)
         return self._provider.decide(prepared.rule, at)
+
+    def _accept(self, result: object, at: datetime) -> Verdict:
+        """Validate a result of ``decide``. One without ``until`` may change with any answer of an outside source."""
+        verdict = _validate_verdict(result, at)
+        asks_outside = self._provider.asynchronous or self._provider.poller is not None
+        return replace(verdict, foreseen=False) if asks_outside and verdict.until is None else verdict
 
 
 def _advance(steps: _Steps) -> Verdict | DecisionFailure | None:

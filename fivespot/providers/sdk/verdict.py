@@ -45,7 +45,8 @@ class Verdict:
         which there will be a note.
     :param final: overrides do not apply while this verdict holds.
     :param foreseen: whether ``until`` is all there is to know. False when the verdict follows something that may
-        change at any time, so that an ``until`` of None does not mean *never*.
+        change at any time, so that an ``until`` of None does not mean *never*. The SDK assumes that of a provider with
+        a poller or an ``async`` decision.
     :param rule: the verdict at another instant, or None where that is unknown. With it the changes of a schedule that
         is not pure are foreseen beyond the end of an override.
     :param status: values for the fields that the provider's own status model adds, as JSON; None removes one. They are
