@@ -133,7 +133,7 @@ class _ProviderController(Controller):
             note_own_code(provider.decide)
             if provider.pauses:
                 self._decide_is_generator, self.queue.per_turn = True, _WORKERS_PER_NAMESPACE
-            poller = provider.poller(context, self.enqueue) if provider.poller is not None else None
+            poller = provider.poller(context, self._announce) if provider.poller is not None else None
             if poller is not None:
                 self._polling = Polling(
                     poller, self.name, self._enqueue_all, self._is_bug, clock=context.clock, rng=context.rng
@@ -213,6 +213,11 @@ class _ProviderController(Controller):
         await self._has_poller.wait()
         assert self._polling is not None
         await self._polling.run()
+
+    def _announce(self, key: Key) -> None:
+        if self._polling is not None:
+            self._polling.note_answer(key)
+        self.enqueue(key)
 
     def _enqueue_all(self) -> None:
         for key in self._informer.keys() if self._informer is not None else ():

@@ -117,7 +117,7 @@ class Provider(Generic[Spec]):
     :param reads: the other objects that ``decide`` may read through its context; it is called again when one that it
         read changes.
     :param poller: makes the :class:`~fivespot.providers.sdk.Poller` of a controller, from its context and a function
-        that has an object decided again. For sources whose answers many objects share.
+        that announces an answer for an object, which is then decided again. For sources that many objects share.
     :param lifespan: returns an async context manager, such as ``aiohttp.ClientSession``, which is entered before the
         first decision of a term as leader and left after the last. Decisions find its value in ``context.state``.
         If it requires an argument, it gets the manager's ``Client``. If it fails, it is entered again after a back-off,

@@ -22,7 +22,7 @@ _RESTARTS: Final = Backoff(base=1.0, cap=60.0)
 _PROBATION: Final = 30.0
 """Seconds for which a poller has to run again before its answers count."""
 _LATE_FAILURE: Final = 600.0
-"""A poller that fails again within so many seconds has to outlast that time in its next probation.
+"""A poller that fails again within so many seconds has to announce its answers, or else to outlast that time.
 
 It covers a request to a stalled service, which aiohttp gives up after 300 seconds."""
 _RESTARTED: Final = "it is started again, and its answers count once it keeps running"
@@ -52,6 +52,8 @@ class Polling:
         self._clock, self._rng = clock, rng
         self._secrets = SecretsRead()
         self._failure: DecisionFailure | None = None
+        self._answered: set[Key] = set()
+        self._keeps_running = False
 
     def latest(self, key: Key, request: Any, /) -> Any:
         """Pass a decision's request on to the poller, and return its latest answer."""
@@ -62,16 +64,24 @@ class Polling:
         """Stop polling for an object."""
         self._poller.forget(key)
 
-    def after_decision(self, found: Verdict | DecisionFailure) -> Verdict | DecisionFailure:
+    def note_answer(self, key: Key) -> None:
+        """Note that the poller has announced an answer for an object, which is therefore newer than its failure."""
+        if self._failure is not None:
+            self._answered.add(key)
+
+    def after_decision(self, key: Key, found: Verdict | DecisionFailure) -> Verdict | DecisionFailure:
         """Return the decision's result, or the poller's failure: a verdict may then rest on an answer from long ago."""
         self._note_secrets_of_decision()
-        result = self._failure or found
+        result = found if self._keeps_running and key in self._answered else self._failure or found
         if isinstance(result, Verdict):
             return result
-        # The decision may also have been handed an error of a poll.
-        if (read := secrets_read.get()) is not None:
-            read.add(self._secrets)
-        return replace(result, message=redact(result.message))
+        # The decision may also have been handed an error of a poll. The poller's Secrets are searched in place: with a
+        # copy, each decision would decode those of all schedules.
+        token = secrets_read.set(self._secrets)
+        try:
+            return replace(result, message=redact(result.message))
+        finally:
+            secrets_read.reset(token)
 
     async def run(self) -> None:
         """Run the poller until it returns or is cancelled, and again after each failure."""
@@ -82,23 +92,25 @@ class Polling:
             if (error := await self._run_once(probation)) is None:
                 return self._recover()
             lasted = self._clock.monotonic() - began
-            fails_again = failures > 0 and lasted < _LATE_FAILURE
-            failures = failures + 1 if fails_again else 1
-            probation = _PROBATION + lasted if fails_again else _PROBATION
+            probation = _PROBATION + lasted if failures > 0 and lasted < _LATE_FAILURE else _PROBATION
+            failures = failures + 1 if lasted < _PROBATION else 1
             failure = failure_of("the poller", error)
             self._failure = replace(failure, message=f"{failure.message}; {_RESTARTED}", doubt=NOTHING_KNOWN)
             self._changed()
             await asyncio.sleep(_RESTARTS.delay(failures, self._rng))
 
     async def _run_once(self, probation: float) -> BaseException | None:
-        recovery = asyncio.get_running_loop().call_later(probation, self._recover) if self._failure else None
+        self._answered.clear()
+        later = asyncio.get_running_loop().call_later
+        timers = [later(_PROBATION, self._admit_answers), later(probation, self._recover)] if self._failure else []
         try:
             # Before Python 3.13, a TaskGroup that fails in the poller leaves the poller's task marked as cancelled.
             async with asyncio.TaskGroup() as group:
                 polled = group.create_task(self._poll(), name=f"{self._name} poller")
         finally:
-            if recovery is not None:
-                recovery.cancel()
+            self._keeps_running = False
+            for timer in timers:
+                timer.cancel()
         error = polled.result()
         if isinstance(error, asyncio.CancelledError):
             # This task was not cancelled, so the poller has awaited something that was cancelled.
@@ -127,6 +139,10 @@ class Polling:
 
     def _log_failure(self, error: BaseException) -> None:
         _log.error("the poller failed", controller=self._name, exception=traceback_text(error))
+
+    def _admit_answers(self) -> None:
+        self._keeps_running = True
+        self._changed()
 
     def _recover(self) -> None:
         if self._failure is not None:

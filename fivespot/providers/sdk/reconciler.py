@@ -95,7 +95,6 @@ class ProviderReconciler(Generic[Spec]):
         self.polling: Polling | None = None
         self.term_tasks: Callable[[], asyncio.TaskGroup | None] = lambda: None
         self.state: Any = None
-        self._wake = wake or (lambda _: None)
         self._take_slot = take_slot
         self._provider = provider
         self._get = get
@@ -127,7 +126,11 @@ class ProviderReconciler(Generic[Spec]):
             waits = self._delays.until_write(state) if up_to_date else [self._delays.after_outdated_write()]
             return Result(requeue_after=min(waits, default=None), phase="Invalid")
         try:
+            last_written = state.status.left
             base, now = await self._decide_before_overrides(key, state, status, now)
+            if (written := state.status.left) is not last_written and written is not None and _same_spec(written, obj):
+                # The decision overran its time limit, and its result has to replace the status that says so.
+                obj, status = written, _read(written)[0].status or {}
             if self._provider.review is not None and isinstance(base, Verdict):
                 context = Context(key.namespace, key.name, prepared.uid, prepared.generation, status=status)
                 base = self._decider.review(prepared, base, now, context)
@@ -189,10 +192,12 @@ class ProviderReconciler(Generic[Spec]):
         await self._budget.spend(state.size)
         now = self._clock.now()
         context = self._context(key, state, status)
-        with work_slice(), self._overrun_reporter(key, state) as withdraw:
-            result = await self._decider.decide(state.prepared, now, context, lambda: self._take_slot(key), withdraw)
+        take_slot = partial(self._take_slot, key)
+        async with self._overrun_reporter(key, state) as withdraw:
+            with work_slice():
+                result = await self._decider.decide(state.prepared, now, context, take_slot, withdraw)
         if self.polling is not None:
-            result = self.polling.after_decision(result)
+            result = self.polling.after_decision(key, result)
         if self._dependencies is not None:
             self._dependencies.end(key)
         if self._provider.reads_schedules and not self._provider.asynchronous:
@@ -215,7 +220,7 @@ class ProviderReconciler(Generic[Spec]):
                 )
         else:
             state.decided(result.active, context.since if context.since and context.active is result.active else now)
-            if self._provider.pure:
+            if self._provider.pure and self.polling is None:
                 state.decision = Decision(state.prepared, now, result)
         return result, now
 
@@ -223,7 +228,7 @@ class ProviderReconciler(Generic[Spec]):
         """Return a context manager that reports Ready=False if an async decision keeps running after its timeout."""
         if not self._provider.asynchronous or (tasks := self.term_tasks()) is None:
             return nullcontext()
-        return Withdrawal(tasks, partial(self._report_overrun, key, state), partial(self._wake, key))
+        return Withdrawal(tasks, partial(self._report_overrun, key, state))
 
     async def _report_overrun(self, key: Key, state: ObjectState, failure: DecisionFailure) -> bool:
         obj = self._get(key)
@@ -291,6 +296,10 @@ def _read(obj: Object) -> tuple[_Body, DecisionFailure | None]:
             # The status is written anew.
             status = None
         return _Body(msgspec.Raw(b"{}"), status), _undecodable(str(error))
+
+
+def _same_spec(one: Object, other: Object) -> bool:
+    return (one.head.uid, one.head.generation) == (other.head.uid, other.head.generation)
 
 
 def _undecodable(why: str) -> DecisionFailure:

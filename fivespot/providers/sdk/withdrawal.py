@@ -22,31 +22,34 @@ class Withdrawal:
 
     :param tasks: the task group of the controller's term of leadership.
     :param report: writes a failure into the schedule's status; False if that has to be repeated.
-    :param wake: enqueues the schedule.
     """
 
-    def __init__(
-        self, tasks: asyncio.TaskGroup, report: Callable[[DecisionFailure], Awaitable[bool]], wake: Callable[[], None]
-    ) -> None:
-        self._tasks, self._report, self._wake = tasks, report, wake
+    def __init__(self, tasks: asyncio.TaskGroup, report: Callable[[DecisionFailure], Awaitable[bool]]) -> None:
+        self._tasks, self._report = tasks, report
         self._context = contextvars.copy_context()
         self._task: asyncio.Task[None] | None = None
+        self._writing = asyncio.Lock()
 
-    def __enter__(self) -> Callable[[DecisionFailure], None]:
+    async def __aenter__(self) -> Callable[[DecisionFailure], None]:
         return self._begin
 
-    def __exit__(self, *_: object) -> None:
-        if self._task is not None:
+    async def __aexit__(self, kind: type[BaseException] | None, *_: object) -> None:
+        if self._task is None:
+            return
+        try:
+            if kind is None:
+                # A write that is cut off may still take effect, and would then hide the decision's result.
+                await self._writing.acquire()
+        finally:
             self._task.cancel()
-            # The reconciliation has read the status before it was changed, and may see nothing to write.
-            self._wake()
 
     def _begin(self, failure: DecisionFailure) -> None:
         self._task = self._tasks.create_task(self._write(failure), context=self._context)
 
     async def _write(self, failure: DecisionFailure) -> None:
         while True:
-            with suppress(FivespotError):
-                if await self._report(failure):
-                    return
+            async with self._writing:
+                with suppress(FivespotError):
+                    if await self._report(failure):
+                        return
             await asyncio.sleep(_RETRY_SECONDS)

@@ -90,6 +90,11 @@ async def error_in_a_group():
         group.create_task(key_error())
 
 
+async def stalled():
+    await asyncio.sleep(301)
+    raise TimeoutError
+
+
 async def cancelled_future():
     future = asyncio.get_running_loop().create_future()
     future.cancel()
@@ -162,10 +167,6 @@ async def test_a_poller_that_fails_a_minute_after_each_start_does_not_keep_looki
 
 @pytest.mark.contract("C23")
 async def test_a_poller_whose_requests_time_out_after_five_minutes_does_not_keep_looking_repaired(fivespot_cluster):
-    async def stalled():
-        await asyncio.sleep(301)
-        raise TimeoutError
-
     source = Source(fivespot_cluster)
     async with providing(fivespot_cluster, polled(source)) as schedule:
         source.problem = stalled
@@ -299,11 +300,60 @@ async def test_a_decision_that_cannot_be_ended_loses_its_verdict_until_it_ends(f
         assert schedule.state("Ready")[0] == "True"
 
 
+def late(takes, *, answers):
+    """Return a provider whose decisions ignore their time limit of 3 s, and the list of their instants."""
+    calls = []
+
+    async def decide(spec, at):
+        calls.append(at)
+        ends = asyncio.get_running_loop().time() + takes
+        with suppress(asyncio.CancelledError):
+            await asyncio.sleep(takes)
+        await asyncio.sleep(ends - asyncio.get_running_loop().time())
+        if not answers:
+            raise TimeoutError
+        return Verdict(True)
+
+    return Provider("Room", spec=Empty, decide=decide, poll=900, timeout=3), calls
+
+
+@pytest.mark.contract("C22")
+async def test_a_decision_that_fails_long_after_its_time_limit_is_retried_with_a_back_off(fivespot_cluster):
+    provider, calls = late(17, answers=False)
+    await fivespot_cluster.install(provider.definition())
+    in_memory(fivespot_cluster).of(provider.resource, "lab").add({})
+    async with fivespot_cluster.manager(partial(build_controller, provider)):
+        await asyncio.sleep(3600)
+    assert 10 <= len(calls) <= 16
+
+
+@pytest.mark.contract("C22")
+@pytest.mark.parametrize("write_takes", [0, 8], ids=["after the report", "while the report is written"])
+async def test_an_answer_long_after_the_time_limit_counts_until_the_next_poll(fivespot_cluster, write_takes):
+    class SlowAnswer:
+        async def apply(self, request, handler):
+            response = await handler(request)
+            await asyncio.sleep(write_takes)
+            return response
+
+    provider, calls = late(17, answers=True)
+    await fivespot_cluster.install(provider.definition())
+    rig = in_memory(fivespot_cluster)
+    schedule = rig.of(provider.resource, "lab")
+    schedule.add({})
+    rig.fail(SlowAnswer(), "patch", provider.plural)
+    async with fivespot_cluster.manager(partial(build_controller, provider)):
+        for polls in (1, 2, 3):
+            await fivespot_cluster.until(lambda: schedule.state("Ready") == ("False", "DecisionTimedOut"), within=1100)
+            await asyncio.sleep(600)
+            assert (schedule.state("Ready")[0], len(calls)) == ("True", polls)
+
+
 @pytest.mark.costly
 @pytest.mark.virtual_time
 @pytest.mark.contract("C22", "C23")
-@pytest.mark.parametrize("make", [polled, asking])
-async def test_a_machine_is_back_by_its_deadline_and_operators_get_one_message(make, monkeypatch):
+@pytest.mark.parametrize(("make", "problem"), [(polled, key_error), (polled, stalled), (asking, None)])
+async def test_a_machine_is_back_by_its_deadline_and_operators_get_one_message(make, problem, monkeypatch):
     slow_down_messages(monkeypatch)
     messages, hang = [], Hang(in_thread=True)
     async with EmbeddedCluster(stride=3600) as cluster:
@@ -322,7 +372,7 @@ async def test_a_machine_is_back_by_its_deadline_and_operators_get_one_message(m
             ):
                 await asyncio.sleep(300)
                 assert rig.is_up
-                source.problem = key_error if make is polled else hang
+                source.problem = problem or hang
                 try:
                     await asyncio.sleep((source.close - cluster.clock.now()).total_seconds() - 900)
                     assert rig.is_up
