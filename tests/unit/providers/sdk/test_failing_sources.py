@@ -14,6 +14,7 @@ from structlog.testing import capture_logs
 from fivespot.providers.sdk import SECRETS, ApiModel, NoVerdict, Provider, Selection, Verdict, build_controller
 from fivespot.runtime import Key
 from fivespot.testing.cluster import EmbeddedCluster
+from fivespot.testing.faults import Rule
 from fivespot.testing.system import EmbeddedSystem
 from simulation.recipients import OPERATORS, Recipients
 from support.rare_timers import slow_down_messages
@@ -338,10 +339,9 @@ async def test_an_answer_long_after_the_time_limit_counts_until_the_next_poll(fi
 
     provider, calls = late(17, answers=True)
     await fivespot_cluster.install(provider.definition())
-    rig = in_memory(fivespot_cluster)
-    schedule = rig.of(provider.resource, "lab")
+    schedule = in_memory(fivespot_cluster).of(provider.resource, "lab")
     schedule.add({})
-    rig.fail(SlowAnswer(), "patch", provider.plural)
+    fivespot_cluster.faults.add(Rule(SlowAnswer(), verb="patch"))
     async with fivespot_cluster.manager(partial(build_controller, provider)):
         for polls in (1, 2, 3):
             await fivespot_cluster.until(lambda: schedule.state("Ready") == ("False", "DecisionTimedOut"), within=1100)

@@ -148,7 +148,10 @@ async def test_a_source_that_keeps_failing_gives_no_verdict_until_it_answers(dec
     doors = Doors("front")
     async with running(doors, decide) as [front]:
         doors.fail(lambda _: True)
-        await asyncio.sleep(51)
+        await asyncio.sleep(40)
+        # The decision that this causes must not be reused after the failure.
+        front.edit(overrides=[])
+        await asyncio.sleep(11)
         assert front.state("Ready") == ("False", "DecisionFailed")
         assert await share_ready(front, 3600) == 0
         doors.fail(lambda _: False)
@@ -210,6 +213,7 @@ async def test_schedules_without_a_verdict_hide_each_others_secrets_and_do_not_d
 
     def decide(spec, at, context):
         context.get(SECRETS, context.name)
+        context.latest(context.name)
         raise NoVerdict("Refused", f"the request with {tokens['door-7']} is refused", retry=600)
 
     provider = doors.provider(decide, reads=(SECRETS,))
