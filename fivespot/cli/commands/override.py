@@ -87,7 +87,7 @@ def set_override(**given: Any) -> None:
 @timezone_option
 @cluster_options
 def clear(**given: Any) -> None:
-    """Remove overrides; by default those that this command made and that have begun."""
+    """Remove overrides; by default those that this command made without --from."""
     from fivespot.cli.override.command import clear as run
 
     run(**given)

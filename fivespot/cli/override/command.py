@@ -9,6 +9,7 @@ from datetime import datetime
 from typing import Any
 
 import click
+import msgspec
 
 from fivespot.cli.cluster.dependencies import with_dependencies
 from fivespot.cli.cluster.flags import (
@@ -20,20 +21,22 @@ from fivespot.cli.cluster.session import Session
 from fivespot.cli.cluster.targets import read_target
 from fivespot.cli.cluster.zones import RowZones, zone_for_input, zone_for_output, zones_for_rows
 from fivespot.cli.console import echo_json, table, warn
+from fivespot.cli.zones import in_one_zone
 from fivespot.contract import clean
 from fivespot.lending.health import REPORT_TIMEOUT
 from fivespot.lending.kinds import ScheduleId
 from fivespot.providers.registry import SHIPPED
 from fivespot.providers.sdk import Override
-from fivespot.runtime import ApiError, ConfigError, Key
+from fivespot.runtime import ApiError, ConfigError, Key, Object
+from fivespot.runtime.objects import rfc3339
 from fivespot.schedule import Zone
 from fivespot.views.orders import last_write
-from fivespot.views.summaries import summarize_machine
+from fivespot.views.summaries import summarize_machine, summarize_schedule
 from fivespot.views.wall_clock import local
 
 from .deadlines import deadline_warning, opening_warning
 from .effect import describe, earlier_close, opened_window, predict
-from .entries import FIELD_MANAGER, apply_entry, client_side_owner, entry_of, owners, remove_entries
+from .entries import FIELD_MANAGER, apply_entry, client_side_owner, entry_of, is_planned, owners, remove_entries
 from .period import just_passed_warning, name_by_start, read_period, replacement_warning
 from .schedule import LiveSchedule, read_schedule
 from .trading import trading_warning
@@ -102,14 +105,16 @@ def set_override(
 
 async def _manager_warning(session: Session, found: LiveSchedule, now: datetime, zone: Zone) -> str:
     left = (await session.leaders(now)).manager_left
-    if left is None:
-        return ""
     # Only a manager writes the status of a shipped kind, so a later report shows one with another Lease.
     reported = last_write(found.body, "status") if found.resource.kind in SHIPPED else None
-    if reported is not None and reported > left + REPORT_TIMEOUT:
+    if left is not None and not (reported and reported > left + REPORT_TIMEOUT):
+        cause = f"no manager has been running since {rfc3339(left)}"
+    elif stale := summarize_schedule(found.resource.kind, Object.parse(msgspec.json.encode(found.body))).staleness(now):
+        cause = f"its controller does not seem to run: {stale.message}"
+    else:
         return ""
-    since = f"{local(zone, left):%a %Y-%m-%d %H:%M} {zone.name}"
-    return f"no manager has been running since {since}, so no machine follows this until one runs"
+    cause = in_one_zone(cause, lambda instant: f"{local(zone, instant):%a %Y-%m-%d %H:%M} {zone.name}")
+    return f"{cause}; no machine follows this change until that is repaired"
 
 
 async def _handback_warning(
@@ -123,7 +128,7 @@ async def _handback_warning(
 
 
 def clear(schedule: str, *, names: tuple[str, ...], everything: bool, output: str, cluster: ClusterFlags) -> None:
-    """Remove overrides; by default those that this command made and that have begun."""
+    """Remove overrides; by default those that this command made, except for what was set to begin later."""
 
     async def work(session: Session, found: LiveSchedule) -> None:
         present = [str(entry.get("name")) for entry in found.entries]
@@ -134,11 +139,11 @@ def clear(schedule: str, *, names: tuple[str, ...], everything: bool, output: st
             )
         ours = [name for name in present if any(m.startswith(FIELD_MANAGER) for m in managers.get(name, ()))]
         now = await session.now()
-        coming = [] if everything or names else [name for name in found.coming(now) if name in ours]
-        begun = [name for name in ours if name not in coming]
-        chosen = present if everything else list(dict.fromkeys(names)) or begun
+        planned = [] if everything or names else [name for name in ours if is_planned(found, name)]
+        unplanned = [name for name in ours if name not in planned]
+        chosen = present if everything else list(dict.fromkeys(names)) or unplanned
         if not chosen:
-            which = "made by this command that has begun" if coming else "made by this command"
+            which = "made by this command without --from" if planned else "made by this command"
             others = f"; --all or --name removes: {', '.join(present)}" if present else ""
             _report(output, found, f"{found.label} has no override {which}{others}", removed=[])
             return
@@ -150,8 +155,8 @@ def clear(schedule: str, *, names: tuple[str, ...], everything: bool, output: st
         )
         left = replace(await remove_entries(session.client, found, chosen), sources=found.sources)
         message = f"Removed override {', '.join(chosen)}. {describe(left, left.overrides, now, zone)}."
-        if coming:
-            message += f" What has not begun stays; --all or --name removes: {', '.join(coming)}."
+        if planned:
+            message += f" What was set with --from stays; --all or --name removes: {', '.join(planned)}."
         _report(output, found, message, "\n".join(filter(None, warnings)), removed=chosen)
         for name in chosen:
             foreign = [m for m in managers.get(name, ()) if not m.startswith(FIELD_MANAGER)]

@@ -7,7 +7,7 @@ from collections.abc import Collection, Mapping
 from datetime import datetime
 from typing import Any, Final
 
-from fivespot.lending.status import value_at
+from fivespot.lending.status import items_at, read_instant, text_at, value_at
 from fivespot.providers.sdk import Override
 from fivespot.providers.sdk.override_spec import MAX_OVERRIDES
 from fivespot.runtime import Client, ConfigError, ConflictError, InvalidError, NotFoundError, json_patch
@@ -121,6 +121,14 @@ def owners(body: Mapping[str, Any]) -> dict[str, tuple[str, ...]]:
                 name = json.loads(item.removeprefix(_ITEM_KEY)).get("name")
                 found.setdefault(str(name), set()).add(str(managed.get("manager", "")))
     return {name: tuple(sorted(managers)) for name, managers in found.items()}
+
+
+def is_planned(schedule: LiveSchedule, name: str) -> bool:
+    """Whether this command has set an override to begin later, and it is not over yet."""
+    writes = items_at(schedule.body, "metadata", "managedFields")
+    times = (text_at(each, "time") for each in writes if text_at(each, "manager") == f"{FIELD_MANAGER}-{name}")
+    written = read_instant(next(times, ""))
+    return written is not None and name in schedule.coming(written) and not schedule.has_expired(name)
 
 
 def client_side_owner(body: Mapping[str, Any]) -> bool:

@@ -110,6 +110,9 @@ class LiveSchedule:
         """Return the names of the overrides that are set to begin later."""
         return [each.name for each in self.overrides if each.begin is not None and each.begin > now + _AT_ONCE]
 
+    def has_expired(self, name: str) -> bool:
+        return name in self.records and self.records[name].state is OverrideState.EXPIRED
+
     def rule(self, now: datetime) -> Callable[[datetime], Verdict] | None:
         """The verdict of the schedule itself at any instant, overrides left aside; None if it cannot be computed here.
 

@@ -113,6 +113,14 @@ def test_a_change_of_overrides_warns_only_if_no_manager_will_follow_it(lab, stop
         assert ("no manager" in lab.rig.json(line).get("warning", "")) is stopped
 
 
+def test_without_a_lease_an_override_that_stays_unreported_shows_that_no_manager_runs(lab):
+    lend(lab)
+    lab.rig.do(lab.manager.kill())
+    lab.run("override set tbss/nights --off --for 3h")
+    lab.rig.wait(120)
+    assert "does not seem to run" in lab.rig.json("override clear tbss/nights")["warning"]
+
+
 def test_a_server_that_is_cut_off_is_one_finding_in_the_words_of_why(lab):
     lend(lab)
     lab.run("reclaim lab-1 --for 3h")

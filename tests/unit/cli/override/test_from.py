@@ -63,6 +63,16 @@ def test_it_outlasts_what_is_set_and_cleared_before_it_begins(rig):
     assert rig.json(f"override clear {SCHEDULE} --all")["removed"] == holidays[1:]
 
 
+def test_it_outlasts_what_is_set_and_cleared_while_it_is_in_force(rig):
+    set_override(rig, f"--name holiday --off --from {ahead(rig, 60)} --for 1d")
+    rig.wait(2 * 3600)
+    set_override(rig, "--on --for 1h")
+    assert rig.json(f"override clear {SCHEDULE}")["removed"] == ["by-hand"]
+    assert states(rig) == {"holiday": "InForce"}
+    rig.wait(24 * 3600)
+    assert rig.json(f"override clear {SCHEDULE}")["removed"] == ["holiday"]
+
+
 def test_it_neither_replaces_nor_is_replaced_without_a_warning(rig):
     now, later = "--name pause --off --for 1h", f"--name pause --off --from {ahead(rig, 300)} --for 1h"
     warned = [
