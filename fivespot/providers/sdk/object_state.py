@@ -45,6 +45,7 @@ class ObjectState:
     :ivar last_verdict: what the provider last decided, and since when; None before its first decision.
     :ivar failing: the reason for which decisions fail, and since when on the monotonic clock; None while they do not.
     :ivar failures: the number of decisions that failed in a row.
+    :ivar usual_delay: the longest overrun of a decision that still gave a verdict, since the last failure.
     """
 
     prepared: PreparedSpec = _UNPREPARED
@@ -55,6 +56,7 @@ class ObjectState:
     last_verdict: tuple[bool, datetime] | None = None
     failing: tuple[tuple[str, str], float] | None = None
     failures: int = 0
+    usual_delay: float = 0.0
     status: StatusRecord = field(default_factory=StatusRecord)
 
     def decided(self, active: bool, since: datetime) -> None:

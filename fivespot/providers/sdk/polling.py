@@ -53,6 +53,7 @@ class Polling:
         self._secrets = SecretsRead()
         self._failure: DecisionFailure | None = None
         self._answered: set[Key] = set()
+        self._last_answer: float | None = None
         self._keeps_running = False
 
     def latest(self, key: Key, request: Any, /) -> Any:
@@ -66,6 +67,7 @@ class Polling:
 
     def note_answer(self, key: Key) -> None:
         """Note that the poller has announced an answer for an object, which is therefore newer than its failure."""
+        self._last_answer = self._clock.monotonic()
         if self._failure is not None:
             self._answered.add(key)
 
@@ -86,23 +88,28 @@ class Polling:
     async def run(self) -> None:
         """Run the poller until it returns or is cancelled, and again after each failure."""
         secrets_read.set(self._secrets)
-        self._failure, failures, probation = None, 0, _PROBATION
+        self._failure, failures, probation, hung = None, 0, _PROBATION, False
         while True:
             began = self._clock.monotonic()
-            if (error := await self._run_once(probation)) is None:
+            if (error := await self._run_once(probation, admits_answers=not hung)) is None:
                 return self._recover()
             lasted = self._clock.monotonic() - began
             probation = _PROBATION + lasted if failures > 0 and lasted < _LATE_FAILURE else _PROBATION
+            # A poller that announces and then hangs in a request may also announce answers that it has kept.
+            hung = self._last_answer is not None and self._last_answer - began < lasted / 2
             failures = failures + 1 if lasted < _PROBATION else 1
             failure = failure_of("the poller", error)
             self._failure = replace(failure, message=f"{failure.message}; {_RESTARTED}", doubt=NOTHING_KNOWN)
             self._changed()
             await asyncio.sleep(_RESTARTS.delay(failures, self._rng))
 
-    async def _run_once(self, probation: float) -> BaseException | None:
+    async def _run_once(self, probation: float, *, admits_answers: bool) -> BaseException | None:
         self._answered.clear()
+        self._last_answer = None
         later = asyncio.get_running_loop().call_later
-        timers = [later(_PROBATION, self._admit_answers), later(probation, self._recover)] if self._failure else []
+        timers = [later(probation, self._recover)] if self._failure else []
+        if self._failure and admits_answers:
+            timers.append(later(_PROBATION, self._admit_answers))
         try:
             # Before Python 3.13, a TaskGroup that fails in the poller leaves the poller's task marked as cancelled.
             async with asyncio.TaskGroup() as group:

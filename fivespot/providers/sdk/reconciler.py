@@ -193,9 +193,11 @@ class ProviderReconciler(Generic[Spec]):
         now = self._clock.now()
         context = self._context(key, state, status)
         take_slot = partial(self._take_slot, key)
-        async with self._overrun_reporter(key, state) as withdraw:
+        async with (reporter := self._overrun_reporter(key, state)) as withdraw:
             with work_slice():
                 result = await self._decider.decide(state.prepared, now, context, take_slot, withdraw)
+        if isinstance(reporter, Withdrawal):
+            state.usual_delay = max(state.usual_delay, reporter.delay) if isinstance(result, Verdict) else 0.0
         if self.polling is not None:
             result = self.polling.after_decision(key, result)
         if self._dependencies is not None:
@@ -228,7 +230,7 @@ class ProviderReconciler(Generic[Spec]):
         """Return a context manager that reports Ready=False if an async decision keeps running after its timeout."""
         if not self._provider.asynchronous or (tasks := self.term_tasks()) is None:
             return nullcontext()
-        return Withdrawal(tasks, partial(self._report_overrun, key, state))
+        return Withdrawal(tasks, partial(self._report_overrun, key, state), state.usual_delay)
 
     async def _report_overrun(self, key: Key, state: ObjectState, failure: DecisionFailure) -> bool:
         obj = self._get(key)

@@ -330,7 +330,7 @@ async def test_a_decision_that_fails_long_after_its_time_limit_is_retried_with_a
 
 @pytest.mark.contract("C22")
 @pytest.mark.parametrize("write_takes", [0, 8], ids=["after the report", "while the report is written"])
-async def test_an_answer_long_after_the_time_limit_counts_until_the_next_poll(fivespot_cluster, write_takes):
+async def test_an_answer_long_after_the_time_limit_counts_and_the_next_ones_are_awaited(fivespot_cluster, write_takes):
     class SlowAnswer:
         async def apply(self, request, handler):
             response = await handler(request)
@@ -343,10 +343,12 @@ async def test_an_answer_long_after_the_time_limit_counts_until_the_next_poll(fi
     schedule.add({})
     fivespot_cluster.faults.add(Rule(SlowAnswer(), verb="patch"))
     async with fivespot_cluster.manager(partial(build_controller, provider)):
-        for polls in (1, 2, 3):
-            await fivespot_cluster.until(lambda: schedule.state("Ready") == ("False", "DecisionTimedOut"), within=1100)
-            await asyncio.sleep(600)
-            assert (schedule.state("Ready")[0], len(calls)) == ("True", polls)
+        await fivespot_cluster.until(lambda: schedule.state("Ready") == ("False", "DecisionTimedOut"), within=20)
+        await asyncio.sleep(60)
+        assert (schedule.state("Ready")[0], len(calls)) == ("True", 1)
+        written = schedule.get()["metadata"]["resourceVersion"]
+        await asyncio.sleep(2200)
+        assert (schedule.get()["metadata"]["resourceVersion"], len(calls)) == (written, 3)
 
 
 @pytest.mark.costly

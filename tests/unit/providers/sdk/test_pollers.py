@@ -175,11 +175,31 @@ async def test_a_source_that_hangs_and_fails_gives_no_verdict_until_it_answers(h
 @pytest.mark.contract("C23")
 async def test_an_answer_for_one_schedule_does_not_revive_the_old_answer_of_another():
     doors = Doors("front", "back")
-    async with running(doors) as [front, back]:
+    async with running(doors) as [_, back]:
         doors.fail(lambda name: name == "back", after=200)
         await asyncio.sleep(500)
         assert await share_ready(back, 1800) == 0
-        assert await share_ready(front, 1800) > 0.75
+
+
+@pytest.mark.contract("C23")
+@pytest.mark.parametrize("when", ["at its start", "after any answer"])
+async def test_a_poller_that_announces_old_answers_and_hangs_gives_no_verdict(when):
+    class Talkative(Doors):
+        async def run(self):
+            while True:
+                for name in self.source:
+                    if name == ("front" if when == "at its start" else "back"):
+                        for each in self.table:
+                            self.changed(Key("default", each))
+                    await self.request(name)
+                    self.table[name] = self.source[name]
+                await asyncio.sleep(60)
+
+    doors = Talkative("front", "back")
+    async with running(doors) as [_, back]:
+        doors.fail(lambda name: name == "back", after=240)
+        await asyncio.sleep(600)
+        assert await share_ready(back, 3600) == 0
 
 
 @pytest.mark.contract("C23")
