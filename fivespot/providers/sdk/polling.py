@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Callable
-from dataclasses import replace
+from dataclasses import dataclass, field, replace
 from typing import Any, Final
 
 import structlog
@@ -30,6 +30,27 @@ _RESTARTED: Final = "it is started again, and its answers count once it keeps ru
 _log = structlog.get_logger("fivespot.provider")
 
 
+@dataclass(slots=True)
+class _Run:
+    """What one call of the poller's ``run`` has shown about the age of its answers.
+
+    :ivar suspect: it may announce answers that it has kept from before its failure.
+    :ivar settled: it has lasted for the shortest probation.
+    :ivar announced: the objects for which it has announced an answer during its probation.
+    :ivar undecided: the objects whose decisions have given no verdict while it was suspect.
+    :ivar last_announcement: on the monotonic clock.
+    """
+
+    suspect: bool = False
+    settled: bool = False
+    announced: set[Key] = field(default_factory=set)
+    undecided: set[Key] = field(default_factory=set)
+    last_announcement: float | None = None
+
+    def has_new_answer(self, key: Key) -> bool:
+        return self.settled and not self.suspect and key in self.announced
+
+
 class Polling:
     """Runs one poller for a term as leader.
 
@@ -52,9 +73,7 @@ class Polling:
         self._clock, self._rng = clock, rng
         self._secrets = SecretsRead()
         self._failure: DecisionFailure | None = None
-        self._answered: set[Key] = set()
-        self._last_answer: float | None = None
-        self._keeps_running = False
+        self._run = _Run()
 
     def latest(self, key: Key, request: Any, /) -> Any:
         """Pass a decision's request on to the poller, and return its latest answer."""
@@ -66,15 +85,17 @@ class Polling:
         self._poller.forget(key)
 
     def note_answer(self, key: Key) -> None:
-        """Note that the poller has announced an answer for an object, which is therefore newer than its failure."""
-        self._last_answer = self._clock.monotonic()
+        """Note that the poller has announced an answer for an object."""
+        self._run.last_announcement = self._clock.monotonic()
         if self._failure is not None:
-            self._answered.add(key)
+            self._run.announced.add(key)
 
     def after_decision(self, key: Key, found: Verdict | DecisionFailure) -> Verdict | DecisionFailure:
         """Return the decision's result, or the poller's failure: a verdict may then rest on an answer from long ago."""
         self._note_secrets_of_decision()
-        result = found if self._keeps_running and key in self._answered else self._failure or found
+        if self._failure is not None and self._run.suspect:
+            self._review_suspicion(key, found)
+        result = found if self._run.has_new_answer(key) else self._failure or found
         if isinstance(result, Verdict):
             return result
         # The decision may also have been handed an error of a poll. The poller's Secrets are searched in place: with a
@@ -91,31 +112,28 @@ class Polling:
         self._failure, failures, probation, hung = None, 0, _PROBATION, False
         while True:
             began = self._clock.monotonic()
-            if (error := await self._run_once(probation, admits_answers=not hung)) is None:
+            self._run = run = _Run(suspect=hung)
+            if (error := await self._run_once(probation)) is None:
                 return self._recover()
             lasted = self._clock.monotonic() - began
             probation = _PROBATION + lasted if failures > 0 and lasted < _LATE_FAILURE else _PROBATION
             # A poller that announces and then hangs in a request may also announce answers that it has kept.
-            hung = self._last_answer is not None and self._last_answer - began < lasted / 2
+            hung = run.last_announcement is not None and run.last_announcement - began < lasted / 2
             failures = failures + 1 if lasted < _PROBATION else 1
             failure = failure_of("the poller", error)
             self._failure = replace(failure, message=f"{failure.message}; {_RESTARTED}", doubt=NOTHING_KNOWN)
             self._changed()
             await asyncio.sleep(_RESTARTS.delay(failures, self._rng))
 
-    async def _run_once(self, probation: float, *, admits_answers: bool) -> BaseException | None:
-        self._answered.clear()
-        self._last_answer = None
+    async def _run_once(self, probation: float) -> BaseException | None:
         later = asyncio.get_running_loop().call_later
-        timers = [later(probation, self._recover)] if self._failure else []
-        if self._failure and admits_answers:
-            timers.append(later(_PROBATION, self._admit_answers))
+        timers = [later(_PROBATION, self._settle), later(probation, self._recover)] if self._failure else []
         try:
             # Before Python 3.13, a TaskGroup that fails in the poller leaves the poller's task marked as cancelled.
             async with asyncio.TaskGroup() as group:
                 polled = group.create_task(self._poll(), name=f"{self._name} poller")
         finally:
-            self._keeps_running = False
+            self._run = _Run()
             for timer in timers:
                 timer.cancel()
         error = polled.result()
@@ -147,8 +165,16 @@ class Polling:
     def _log_failure(self, error: BaseException) -> None:
         _log.error("the poller failed", controller=self._name, exception=traceback_text(error))
 
-    def _admit_answers(self) -> None:
-        self._keeps_running = True
+    def _review_suspicion(self, key: Key, found: Verdict | DecisionFailure) -> None:
+        """Trust a run in which a verdict was missing and came back: the poller had dropped its old answers."""
+        if not isinstance(found, Verdict):
+            self._run.undecided.add(key)
+        elif key in self._run.undecided:
+            self._run.suspect = False
+            self._changed()
+
+    def _settle(self) -> None:
+        self._run.settled = True
         self._changed()
 
     def _recover(self) -> None:

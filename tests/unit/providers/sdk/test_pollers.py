@@ -23,13 +23,16 @@ class Empty(ApiModel):
 
 
 class Doors:
-    """A source and its poller, which asks about one door after the other, and keeps its answers across a failure.
+    """A source and its poller, which asks about one door after the other.
 
+    :param announces: whether it announces unchanged answers too.
+    :param keeps: whether it keeps its answers across a failure.
     :ivar request: awaited with the name of each door.
     """
 
-    def __init__(self, *names, announces=True):
+    def __init__(self, *names, announces=True, keeps=True):
         self.source, self.table, self.announces = dict.fromkeys(names, True), {}, announces
+        self.keeps = keeps
         self.request = lambda name: asyncio.sleep(0.2)
 
     def provider(self, decide=None, **options):
@@ -40,6 +43,8 @@ class Doors:
         return self
 
     async def run(self):
+        if not self.keeps:
+            self.table = {}
         while True:
             for name in self.source:
                 await self.request(name)
@@ -143,6 +148,19 @@ async def test_a_source_that_fails_one_request_in_ten_gives_verdicts_for_most_of
 
 
 @pytest.mark.contract("C23")
+@pytest.mark.parametrize(("announces", "every", "hangs"), [(False, 10, 0.2), (False, 7, 20), (True, 3, 100)])
+async def test_a_poller_that_drops_its_answers_has_verdicts_30_seconds_after_each_restart(announces, every, hangs):
+    doors, requests = Doors("front", announces=announces, keeps=False), itertools.count(1)
+    async with running(doors) as [front]:
+        doors.fail(lambda _: next(requests) % every == 0, after=hangs)
+        cycle = 60 * (every - 1) + hangs
+        assert await share_ready(front, 7200) == pytest.approx(1 - 31 / cycle, abs=0.02)
+        doors.fail(lambda _: True, after=900)
+        await asyncio.sleep(961)
+        assert await share_ready(front, 1800) == 0
+
+
+@pytest.mark.contract("C23")
 @pytest.mark.parametrize("decide", ["decide", "decide_without_context"])
 async def test_a_source_that_keeps_failing_gives_no_verdict_until_it_answers(decide):
     doors = Doors("front")
@@ -173,12 +191,16 @@ async def test_a_source_that_hangs_and_fails_gives_no_verdict_until_it_answers(h
 
 
 @pytest.mark.contract("C23")
-async def test_an_answer_for_one_schedule_does_not_revive_the_old_answer_of_another():
-    doors = Doors("front", "back")
-    async with running(doors) as [_, back]:
+@pytest.mark.parametrize("keeps", [True, False])
+async def test_an_answer_for_one_schedule_does_not_revive_the_old_answer_of_another(keeps):
+    doors = Doors("front", "back", keeps=keeps)
+    async with running(doors) as [front, back]:
         doors.fail(lambda name: name == "back", after=200)
         await asyncio.sleep(500)
         assert await share_ready(back, 1800) == 0
+        # If the poller keeps its answers, the new one for the front door looks like the old ones of the next test.
+        share = await share_ready(front, 1800)
+        assert share == 0 if keeps else share > 0.75
 
 
 @pytest.mark.contract("C23")
