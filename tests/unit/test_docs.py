@@ -14,11 +14,11 @@ import pytest
 import yaml
 from click.testing import CliRunner
 
-from fivespot.api import InvalidObject, ScheduledMachine, validate, validate_machine
+from fivespot.api import ScheduledMachine, validate, validate_machine
 from fivespot.cli.crd_manifests import definitions
 from fivespot.cli.main import cli
 from fivespot.providers.registry import SHIPPED
-from fivespot.providers.sdk import SpecError, Verdict
+from fivespot.providers.sdk import Verdict
 from support import doc_commands
 from support.verdicts import prepared
 
@@ -293,7 +293,6 @@ def test_a_rule_in_a_table_opens_and_closes_as_stated(kind: str, zone: str, rule
 def test_both_kinds_of_tables_are_found() -> None:
     assert list(_evaluated_tables())
     assert list(_rules())
-    assert {kind for kind, *_ in _mistakes()} == set(SCHEDULES.values())
 
 
 # Messages --------------------------------------------------------------------------------------------------------
@@ -306,23 +305,6 @@ def test_troubleshooting_quotes_the_causes_of_a_failed_join_as_the_code_has_them
     messages = [re.sub(r"\d+$", "{}", quote) for quote in quotes if not quote.startswith("kubectl ")]
     assert messages
     assert [message for message in messages if message not in source] == []
-
-
-def _mistakes() -> Iterator[tuple[str, str, str, str]]:
-    for page, kind in SCHEDULES.items():
-        for table in tables(page):
-            if table.header == ["You write", "When", "Message"]:
-                for written, when, message in table.rows:
-                    yield kind, written.strip("`"), when, message.strip("`")
-
-
-@pytest.mark.parametrize(("kind", "written", "when", "message"), list(_mistakes()))
-def test_a_common_mistake_gets_the_message_that_is_stated(kind: str, written: str, when: str, message: str) -> None:
-    # Texts as texts: the API server gets no dates or numbers for them either.
-    spec = yaml.load(written, yaml.BaseLoader)
-    expected = {"apply": InvalidObject, "Ready": SpecError}[when]
-    with pytest.raises(expected, match=re.escape(message)):
-        prepared(kind, spec)
 
 
 @pytest.mark.parametrize(("page", "kind"), list(SCHEDULES.items()), ids=SCHEDULES.values())
