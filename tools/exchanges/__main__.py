@@ -102,7 +102,6 @@ def _page(table: dict[str, Any], expected: dict[str, Any], year: int) -> str:
     remedy = (
         "A schedule for one of them is not Ready unless you [continue its calendar](#continuing-after-the-horizon)."
     )
-    libraries = sorted({library for entry in entries.values() for library in entry.get("compare", ())})
     lines = [
         PAGE.read_text("utf-8").partition(MARK)[0] + MARK,
         "\n## Exchanges\n",
@@ -128,13 +127,7 @@ def _page(table: dict[str, Any], expected: dict[str, Any], year: int) -> str:
             for code, each in expected.items()
             if entries[code]["provisional"] > entries[code]["horizon"]
         ),
-        "\n## Differences\n",
-        f"Every difference from {table['compared_from']} to the horizon, between the packaged data (here) and",
-        f"{', '.join(map(sources.release, libraries))} (there).",
     ]
-    for code, entry in entries.items():
-        if entry.get("differences"):
-            lines += [f"\n**{code}.** {entry['decision']}\n", *(f"- {each}" for each in entry["differences"])]
     return "\n".join(lines) + "\n"
 
 
