@@ -12,6 +12,7 @@ from axe_playwright_python.sync_playwright import Axe
 from playwright.sync_api import Locator, Page
 
 from support import eventually
+from support.transcript import is_updating
 
 Visit = Callable[..., Page]
 
@@ -55,8 +56,8 @@ def violations(page: Page) -> list[str]:
 
 
 def screenshot(page: Page, name: str) -> None:
-    """Save a picture for the documentation, if ``./dev prove ui`` asks for it."""
-    if folder := os.environ.get("FIVESPOT_UI_IMAGES"):
+    """Save a picture for the documentation, if ``FIVESPOT_UPDATE_PAGES=1 ./dev prove ui`` asks for it."""
+    if is_updating() and (folder := os.environ.get("FIVESPOT_UI_IMAGES")):
         page.screenshot(path=Path(folder) / f"ui-{name}.png", scale="css")
 
 

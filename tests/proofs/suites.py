@@ -26,7 +26,7 @@ def embedded(budget: Budget) -> Result:
 
 
 def ui(_: Budget) -> Result:
-    """Run all tests of the web UI in Chromium, collect their measurements, and renew the pictures of its page."""
+    """Run all tests of the web UI in Chromium, collect their measurements, and renew its pictures on request."""
     with tempfile.NamedTemporaryFile("r") as measured:
         images = str(REPOSITORY / "docs" / "images")
         arguments = ["tests/browser", "--server=real", "--long", "--no-skips"]
