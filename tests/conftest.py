@@ -61,7 +61,7 @@ def pytest_addoption(parser: pytest.Parser) -> None:
     group.addoption("--programs", action="store_true", help="also the costly tests, and those with built programs")
     group.addoption("--long", action="store_true", help="also what takes long on the chosen server")
     group.addoption("--no-skips", action="store_true", help="a test that would be skipped fails, as in CI")
-    group.addoption("--contract", metavar="ID[,ID]", help="only tests of these rules of docs/reference/contract.md")
+    group.addoption("--contract", metavar="ID[,ID]", help="only tests of rules in docs/develop/specification.md")
     group.addoption("--contract-report", metavar="FILE", help="write which tests prove which rule, as JSON")
     group.addoption("--slowest-files", type=int, default=0, metavar="N", help="print the N files that took longest")
     group.addoption("--order-seed", type=int, default=1, metavar="N", help="the order of files, and of their tests")

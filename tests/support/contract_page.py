@@ -1,4 +1,4 @@
-"""The rows of `docs/reference/contract.md`, which tests name with ``@pytest.mark.contract("B1.6")``."""
+"""The rows of `docs/develop/specification.md`, which tests name with ``@pytest.mark.contract("B1.6")``."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ from typing import NamedTuple
 
 import pytest
 
-PAGE = Path(__file__).resolve().parents[2] / "docs" / "reference" / "contract.md"
+PAGE = Path(__file__).resolve().parents[2] / "docs" / "develop" / "specification.md"
 _ROW = re.compile(r"^\| (?P<id>[A-G][0-9]+(?:\.[0-9]+)?)(?P<planned> \*planned\*)? \| (?P<rule>.+) \|$", re.MULTILINE)
 
 
@@ -28,7 +28,7 @@ def contract_rows(text: str | None = None) -> dict[str, Row]:
     found = list(_ROW.finditer(PAGE.read_text() if text is None else text))
     rows = {match["id"]: Row(match["id"], bool(match["planned"]), "*Planned:*" in match["rule"]) for match in found}
     if len(rows) != len(found):
-        raise ValueError("two rows of docs/reference/contract.md have the same id")
+        raise ValueError("two rows of docs/develop/specification.md have the same id")
     return rows
 
 
@@ -70,7 +70,7 @@ class ContractMarks:
         self._report = report
         self.tests: dict[str, list[str]] = {}
         if unknown := self._chosen - self._rows.keys():
-            raise pytest.UsageError(f"docs/reference/contract.md has no rule {', '.join(sorted(unknown))}")
+            raise pytest.UsageError(f"docs/develop/specification.md has no rule {', '.join(sorted(unknown))}")
 
     def pytest_collection_modifyitems(self, config: pytest.Config, items: list[pytest.Item]) -> None:
         tests = self.tests
@@ -79,7 +79,7 @@ class ContractMarks:
                 tests.setdefault(row, []).append(item.nodeid)
         if unknown := tests.keys() - self._rows.keys():
             named = ", ".join(f"{row} ({tests[row][0]})" for row in sorted(unknown))
-            raise pytest.UsageError(f"tests name rules that docs/reference/contract.md does not have: {named}")
+            raise pytest.UsageError(f"tests name rules that docs/develop/specification.md does not have: {named}")
         if self._report:
             Path(self._report).write_text(json.dumps(tests))
         if self._chosen:

@@ -16,8 +16,10 @@ DOCS = ROOT / "docs"
 _CODE_OR_LINK = re.compile(r"(`+).*?\1|\]\((?![a-z]+:)(?P<path>[^)#\s]+)", re.DOTALL)
 _IMAGES = frozenset({".png", ".svg", ".jpg", ".gif", ".webp"})
 _UNSEARCHABLE = "---\nsearch:\n  exclude: true\n---\n\n"
-_PYTHON_API = frozenset({DOCS / "reference" / "python.md", DOCS / "reference" / "python-runtime.md"})
-"""Their headings, such as Manager, would take the first hits for an operator's words. The search has no weights."""
+_NOT_FOR_OPERATORS = frozenset(
+    DOCS / page for page in ("reference/python.md", "reference/python-runtime.md", "develop/specification.md")
+)
+"""Their headings and rules would take the first hits for an operator's words. The search has no weights."""
 
 
 class BrokenLink(ValueError):
@@ -65,7 +67,7 @@ def _relinked(source: Path, linked: list[Path]) -> str:
 
 def _markdown(source: Path) -> str:
     if source.suffix == ".md":
-        return (_UNSEARCHABLE if source in _PYTHON_API else "") + source.read_text()
+        return (_UNSEARCHABLE if source in _NOT_FOR_OPERATORS else "") + source.read_text()
     head = f"{_UNSEARCHABLE}# `{source.relative_to(ROOT)}`\n\n"
     if source.is_dir():
         names = sorted(path.name for path in source.iterdir() if path.name != "__pycache__")

@@ -19,7 +19,7 @@ applies when the server answers with errors.
 class Timings:
     """Waiting times of the controller, in seconds. No flag sets them; tests pass shorter ones.
 
-    Ids such as B1.7 name the rule in ``docs/reference/contract.md``.
+    Ids such as B1.7 name the rule in ``docs/develop/specification.md``.
     """
 
     unresolved_recheck: float = UNRESOLVED_RETRY  # A8: the requeue while the schedule is unresolved

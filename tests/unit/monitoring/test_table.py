@@ -72,7 +72,7 @@ def test_every_alert_has_a_runbook_that_states_its_severity() -> None:
 def test_every_metric_that_a_page_names_exists() -> None:
     # The fixture of the pytest plugin has a name of the same shape.
     known = {metric.name for metric in all_metrics()} | {"fivespot_cluster"}
-    pages = [page for page in (*ROOT.glob("*.md"), *ROOT.glob("docs/**/*.md")) if page.name != "contract.md"]
+    pages = [page for page in (*ROOT.glob("*.md"), *ROOT.glob("docs/**/*.md")) if page.name != "specification.md"]
     spans = [span for page in pages for span in re.findall(r"`([^`\n]+)`", page.read_text())]
     named = set(re.findall(_NAME.pattern.replace('"', r"\b"), " ".join(spans)))
     guide = (ROOT / "docs" / "guides" / "migrating-from-5-spot.md").read_text().splitlines()

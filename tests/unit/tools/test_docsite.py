@@ -47,9 +47,9 @@ def test_five_tabs_hold_the_index_and_every_page_that_it_lists(site: dict[str, s
     assert re.findall(r"[\w/-]+\.md", str(tabs)) == ["index.md", *listed]
 
 
-def test_the_search_leaves_out_the_python_api_and_no_other_page_of_the_manual(site: dict[str, str]) -> None:
+def test_the_search_leaves_out_the_python_api_the_rules_and_no_other_page(site: dict[str, str]) -> None:
     left_out = {path for path, text in site.items() if "exclude: true" in text and (DOCS / path).exists()}
-    assert left_out == {f"reference/{page}" for page in PAGES}
+    assert left_out == {"develop/specification.md", *(f"reference/{page}" for page in PAGES)}
 
 
 def test_no_link_leaves_the_site(site: dict[str, str]) -> None:

@@ -52,7 +52,7 @@ def test_rules_have_unique_ids_and_a_fix() -> None:
 
 
 def test_rules_name_rows_of_the_contract() -> None:
-    rows = (ROOT / "docs" / "reference" / "contract.md").read_text()
+    rows = (ROOT / "docs" / "develop" / "specification.md").read_text()
     for rule in RULES:
         for row in rule.contract.split(", "):
             assert row == "API conventions" or re.search(rf"\b{re.escape(row)}\b", rows), rule.id
