@@ -37,7 +37,7 @@ They are no part of the release check.
 """
 _EPILOG = """\
 It needs root and the programs that docs/develop/releasing.md lists. It writes a report of each step to
-tests/proofs/reports, and renews its tables in docs/reference; commit both. Logs go to .cache/check-release. To try a
+tests/proofs/reports, and renews its tables in the manual; commit both. Logs go to .cache/check-release. To try a
 step and leave both alone, use ./dev prove or ./dev bench. A table of figures changes only once all its steps have run.
 
 A result is outdated by a change of the package, of the step's test code, or of a code block on a page that it reads.
@@ -89,8 +89,8 @@ def _parse(command: str, description: str, names: Sequence[str], arguments: Sequ
 
 def _write_manual(command: str, steps: Sequence[Step], runner: Runner) -> None:
     results = runner.results(steps)
-    for name in ("reliability.md", "performance.md"):
-        page = _MANUAL / "reference" / name
+    for name in ("develop/evidence.md", "reference/performance.md"):
+        page = _MANUAL / name
         renewed = with_tables(page.read_text(), command, results)
         if renewed != page.read_text():
             page.write_text(renewed)
