@@ -101,8 +101,8 @@ def _column(request: RequestInfo) -> str:
 def _tutorial_objects(hosts: int, pace: Pace) -> tuple[dict[str, Any], dict[str, Any]]:
     """Return the tutorial's schedule, and its set with simulated hosts."""
     page = (REPOSITORY / "docs" / "guides" / "tutorial.md").read_text(encoding="utf-8")
-    blocks = (page.partition(f"# {file}\n")[2].partition("```")[0] for file in ("nights.yaml", "gpu.yaml"))
-    schedule, machine_set = map(yaml.safe_load, blocks)
+    schedule = yaml.safe_load(page.partition("# nights.yaml\n")[2].partition("```")[0])
+    machine_set = yaml.safe_load((REPOSITORY / "examples" / "gpu.yaml").read_text(encoding="utf-8"))
     machine_set["spec"]["template"]["spec"]["infrastructureSpec"]["spec"] |= {
         "createAfterSeconds": pace.join,
         "deleteAfterSeconds": 5,

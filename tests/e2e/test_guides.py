@@ -42,7 +42,7 @@ def follow(page: str, environment: Environment, namespace: str) -> None:
 
 def test_a_machine_goes_and_comes_back_and_both_are_timed(environment: Environment) -> None:
     before = environment.manager.metrics()
-    follow("guides/demo.md", environment, sandbox(environment))
+    follow("develop/test-rigs.md", environment, sandbox(environment))
     after = environment.manager.metrics()
     for name in ("fivespot_machine_lead_time_seconds_sum", "fivespot_machine_drain_time_seconds_count"):
         assert total(after, name) - total(before, name) >= 1, name

@@ -1,4 +1,4 @@
-"""``./dev sandbox`` does what docs/guides/demo.md promises."""
+"""``./dev sandbox`` does what docs/develop/test-rigs.md promises."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ from harness.manager import REPOSITORY
 from support.doc_pages import read_page
 from support.sandbox import main
 
-PAGE = REPOSITORY / "docs" / "guides" / "demo.md"
+PAGE = REPOSITORY / "docs" / "develop" / "test-rigs.md"
 
 
 @contextmanager

@@ -1,4 +1,4 @@
-"""The README, the tutorial and the tour work as written, with the real kubectl."""
+"""The tutorial and the tour work as written, with the real kubectl."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ import pytest
 from controlplane import build, kubernetes_version
 from fivespot.cli.demo.tour import STOPS
 from support import eventually
-from support.doc_pages import read_page
+from support.doc_pages import blocks_run_by
 from support.transcript import DOCS, replay, shell, shell_environment
 
 pytestmark = pytest.mark.server
@@ -39,6 +39,7 @@ def demo(tmp_path: Path) -> Iterator[str]:
 def test_the_tutorial_works_from_top_to_bottom(demo: str, tmp_path: Path) -> None:
     kubectl = build(kubernetes_version()).kubectl
     user = shell_environment(tmp_path, kubectl, tmp_path / "demo.kubeconfig")
+    (tmp_path / "examples").symlink_to(DOCS.parent / "examples")
     replay("guides/tutorial.md", user)
 
 
@@ -69,31 +70,28 @@ def screen(tmp_path: Path) -> Iterator[bytearray]:
     assert process.returncode == 0
 
 
-def test_the_readme_works_during_the_story_and_after_it(screen: bytearray, tmp_path: Path) -> None:
+def test_the_second_terminal_works_during_the_story_and_after_it(screen: bytearray, tmp_path: Path) -> None:
     kubectl = build(kubernetes_version()).kubectl
     second_terminal = {"PATH": f"{kubectl.parent}{os.pathsep}{os.defpath}", "HOME": str(tmp_path), "LANG": "C.UTF-8"}
     pasted = eventually(lambda: re.findall(rb"second terminal: (\. \S+/env)", bytes(screen))[0], 120).decode()
-    readme = read_page(DOCS.parent / "README.md")
-    (tmp_path / ".venv").symlink_to(sys.prefix)
     (tmp_path / "manifests").symlink_to(DOCS.parent / "manifests")
-    with_demo = [step for step in readme.steps if step.script.startswith("kubectl")]
-    readme._replace(steps=[step for step in readme.steps if step not in with_demo]).run(tmp_path, second_terminal, 180)
+    [block] = blocks_run_by(DOCS / "guides/tutorial.md", "tests/server/test_tutorial.py")
 
-    def follow_the_readme() -> None:
-        done = shell("\n".join([pasted, *(step.script for step in with_demo)]), second_terminal)
+    def try_the_trading_floor() -> None:
+        done = shell("\n".join([pasted, *(step.script for step in block.steps)]), second_terminal)
         assert done.returncode == 0, done.stdout
         hours = re.findall(r"^(?!equities@)\S+ +(\d+\.\d) ", done.stdout, re.MULTILINE)
         # Every row of the demo's lab has at least the five nights of the past week, of nearly twelve hours each.
         assert min(map(float, hours)) > 55, done.stdout
 
-    follow_the_readme()
+    try_the_trading_floor()
     doctor = shell(f"{pasted}; fivespot doctor --strict --check clusters --check keys --check hosts", second_terminal)
     assert doctor.returncode == 0, doctor.stdout
     # The cause does not fit beside its row.
     eventually(lambda: re.search(rb"lab-24 [^\n]*imaging@example.com[^\n]*\n +[^\n]*unreachable", bytes(screen)), 240)
     eventually(lambda: b"TeardownOverdue" in bytes(screen), 240)
     assert shell(f"{pasted}; kubectl delete -f manifests/examples/trading-floor.yaml", second_terminal).returncode == 0
-    follow_the_readme()
+    try_the_trading_floor()
 
 
 @pytest.mark.long

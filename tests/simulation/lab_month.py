@@ -33,6 +33,7 @@ NO_LOGIN = "ssh: unable to authenticate"
 BROKEN_JOIN = "failed to run command: Process exited with status 1"
 
 _TUTORIAL = Path(__file__).parents[2] / "docs" / "guides" / "tutorial.md"
+_TUTORIALS_SET = Path(__file__).parents[2] / "examples" / "gpu.yaml"
 _FAMILY = KindFamily(
     "Lab", remote=True, bootstrap_kind="KubeadmConfig", machine_kind="RemoteMachine", more_versions=("v1beta2",)
 )
@@ -174,7 +175,8 @@ class LabMonth:
         await asyncio.sleep((at - self.cluster.clock.now()).total_seconds())
 
     def _apply_tutorial(self):
-        schedule, _single_machine, machine_set = manifests_of(_TUTORIAL)
+        schedule, _single_machine = manifests_of(_TUTORIAL)
+        [machine_set] = manifests_of(_TUTORIALS_SET)
         machine_set["spec"]["hosts"] = self._entries()
         script = machine_set["spec"]["template"]["spec"]["infrastructureSpec"]["spec"]
         script |= {"createAfterSeconds": 60, "deleteAfterSeconds": 20}

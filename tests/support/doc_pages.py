@@ -109,8 +109,10 @@ def blocks_run_by(page: Path, test: str) -> list[Walkthrough]:
 
 
 def manifests_of(page: Path) -> list[dict[str, Any]]:
-    """The Kubernetes objects in the YAML blocks of a page."""
-    blocks = (fence[2] for fence in _FENCE.finditer(page.read_text()) if fence[1] == "yaml" and not _left_out(fence))
+    """The Kubernetes objects in the YAML blocks of a page, or in a YAML file that a page has its reader apply."""
+    text = page.read_text()
+    fenced = [fence[2] for fence in _FENCE.finditer(text) if fence[1] == "yaml" and not _left_out(fence)]
+    blocks = [text] if page.suffix == ".yaml" else fenced
     documents = (document for block in blocks for document in load_documents(block, page.name))
     return [document for document in documents if isinstance(document, dict) and "apiVersion" in document]
 

@@ -122,7 +122,7 @@ def _with_hosts() -> str:
 def _hand_over(plane: ControlPlane, manager: ManagerProcess, failed: Callable[[], str | None], more: str = "") -> str:
     """Say how to use the sandbox, then wait until a component exits; return what happened."""
     _say(f"The manager logs to {manager.log}")
-    _say("Ctrl-C removes everything. To follow docs/guides/demo.md, paste this into another terminal:\n")
+    _say("Ctrl-C removes everything. To follow docs/develop/test-rigs.md, paste this into another terminal:\n")
     kubeconfig, path = shlex.quote(str(plane.admin_kubeconfig)), shlex.quote(tools_path(plane))
     sys.stdout.write(f'export KUBECONFIG={kubeconfig} PATH={path}:"$PATH"\n')
     sys.stdout.flush()

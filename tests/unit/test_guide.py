@@ -26,7 +26,8 @@ def template_of(lab):
 
 
 def test_no_page_defines_the_set_again():
-    names = [obj["metadata"]["name"] for page in PAGES for obj in manifests_of(page) if obj["kind"].endswith("Set")]
+    files = [*PAGES, DOCS.parent / "examples/gpu.yaml"]
+    names = [obj["metadata"]["name"] for page in files for obj in manifests_of(page) if obj["kind"].endswith("Set")]
     assert names
     assert "lab" not in names
 

@@ -9,12 +9,13 @@ compositeschedule.md: schedules/combining.md
 concepts.md: guides/concepts.md
 conformance.md: develop/conformance.md
 contract.md: reference/contract.md
-demo.md: guides/demo.md
+demo.md: guides/tutorial.md
 doctor.md: reference/doctor.md
 emergency-reclaim.md: operate/emergency-reclaim.md
 exchange-data.md: schedules/exchanges.md
 exchanges.md: schedules/exchanges.md
 gitops.md: operate/gitops.md
+guides/demo.md: guides/tutorial.md
 guides/jobs-that-fit.md: reference/jobs.md
 guides/kubectl-plugin.md: reference/kubectl-plugin.md
 guides/report.md: reference/report.md

@@ -61,7 +61,7 @@ def unavailable() -> str | None:
     installers = () if _installed().is_file() else ("apt-get", "dpkg-deb", "micromamba")
     needed = ["unshare", "nsenter", "pivot_root", "ip", *installers]
     if missing := [name for name in needed if shutil.which(name) is None]:
-        return f"test hosts need {', '.join(missing)} on PATH; see docs/guides/demo.md"
+        return f"test hosts need {', '.join(missing)} on PATH; see docs/develop/test-rigs.md"
     kubernetes = kubernetes_version()
     if not 0 <= int(kubernetes.split(".")[1]) - int(KUBELET.split(".")[1]) <= _KUBELET_SKEW:
         return f"test hosts have kubelet {KUBELET}, which Kubernetes {kubernetes} does not support"

@@ -48,7 +48,7 @@ def _number(ctx: click.Context, param: click.Parameter, value: float) -> float:
     help="Real time to run, such as 40s or 5m; default: until Ctrl-C.",
 )
 @click.option("--port", type=click.IntRange(0, 65535), default=0, metavar="N", help="Port for kubectl; 0: a free one.")
-@click.option("--kubeconfig", type=_FILE, metavar="FILE", help="Write the kubeconfig here; it is removed at the end.")
+@click.option("--kubeconfig", type=_FILE, metavar="FILE", help="Write the kubeconfig here once the objects exist; it is removed at the end.")
 @click.option("--log", type=_FILE, metavar="FILE", help="Write the controllers' logs here.")
 def demo(**given: Any) -> None:
     """Watch machines come and go: the whole system in one process.
@@ -57,8 +57,8 @@ def demo(**given: Any) -> None:
     join from a second terminal.
 
     In the scenario lab, forty servers are lent for a night, which takes about a minute. An owner keeps one, and one
-    goes silent. The scenario office has three schedules, six machines and a guide that suggests what to try. It
-    begins on a Monday at 07:50 in Berlin, and a working day takes ten minutes.
+    becomes unreachable. The scenario office has three schedules, six machines and a guide that suggests what to try.
+    It begins on a Monday at 07:50 in Berlin, and a working day takes ten minutes.
 
     \b
     space   skip to the next event     up, down   choose a machine

@@ -160,7 +160,8 @@ def test_the_set_of_the_tutorial_and_every_kind_of_schedule_work_in_it(tmp_path:
         config = Path(read_until(running, r"export KUBECONFIG=(\S+)")[1])
         url = yaml.safe_load(config.read_text())["clusters"][0]["cluster"]["server"]
         others = [first_example(kind) for kind in SHIPPED]
-        nights, _single_machine, servers = manifests_of(ROOT / "docs" / "guides" / "tutorial.md")
+        nights, _single_machine = manifests_of(ROOT / "docs" / "guides" / "tutorial.md")
+        [servers] = manifests_of(ROOT / "examples" / "gpu.yaml")
         # The demo starts in the morning.
         nights["spec"]["overrides"] = [{"name": "today", "active": True, "until": "forever"}]
         for body in (*others, grant(others[0], "team-a"), nights, servers):

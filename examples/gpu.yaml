@@ -1,0 +1,34 @@
+# Two guarded servers for the demo. Step 7 of docs/guides/tutorial.md applies this file.
+apiVersion: 5spot.finos.org/v1alpha1
+kind: ScheduledMachineSet
+metadata: {name: gpu}
+spec:
+  template:
+    spec:
+      clusterName: prod
+      schedule: {apiVersion: spotschedules.5spot.finos.org/v1alpha1, kind: TimeBasedSpotSchedule, name: nights}
+      handback: {deadline: 0s, onScheduleFailure: HandBack, enforceOnHost: true}  # back at 07:00, even if all else is down
+      owners: {users: [robotics@example.com]}
+      nodeTaints: [{key: example.com/lent, effect: NoSchedule}]  # only Pods that tolerate it run there
+      bootstrapSpec:
+        apiVersion: bootstrap.cluster.x-k8s.io/v1beta2
+        kind: KubeadmConfig
+        spec:
+          joinConfiguration:
+            nodeRegistration:
+              criSocket: unix:///run/containerd/containerd.sock
+              kubeletExtraArgs:
+                - {name: fail-swap-on, value: "false"}
+                - {name: system-reserved, value: "memory=2Gi,pid=4096"}  # kept for the owner
+      infrastructureSpec:
+        apiVersion: infrastructure.cluster.x-k8s.io/v1beta2
+        kind: RemoteMachine
+        spec:
+          user: admin
+          useSudo: true
+          sshKeyRef: {name: gpu-ssh}
+          cleanUpCommands:  # resets only a server that the guard (enforceOnHost) has let join
+            - sh -c 'test ! -e /var/lib/kubelet/fivespot-lending || kubeadm reset --force --cri-socket unix:///run/containerd/containerd.sock'
+  hosts:
+    - {name: gpu-1, hostID: SN-4711, infrastructure: {address: 192.0.2.41}}
+    - {name: gpu-2, hostID: SN-4712, infrastructure: {address: 192.0.2.42}}
