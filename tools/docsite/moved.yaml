@@ -17,6 +17,7 @@ exchanges.md: schedules/exchanges.md
 gitops.md: operate/gitops.md
 guides/demo.md: guides/tutorial.md
 guides/jobs-that-fit.md: reference/jobs.md
+guides/keep-a-server.md: guides/operate.md
 guides/kubectl-plugin.md: reference/kubectl-plugin.md
 guides/report.md: reference/report.md
 guides/schedule-a-machine.md: guides/tutorial.md
