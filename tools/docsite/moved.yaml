@@ -42,6 +42,7 @@ performance.md: reference/performance.md
 prometheusschedule.md: schedules/prometheusschedule.md
 provider-sdk.md: develop/provider-sdk.md
 reference/renames-and-restores.md: reference/servers.md
+reference/web-ui.md: guides/ui.md
 reliability.md: reference/reliability.md
 report.md: reference/report.md
 runbooks.md: operate/runbooks.md
