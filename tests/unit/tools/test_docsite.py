@@ -42,7 +42,8 @@ def test_every_page_is_in_the_navigation_and_in_llms_txt(site: dict[str, str]) -
 
 def test_five_tabs_hold_the_index_and_every_page_that_it_lists(site: dict[str, str]) -> None:
     tabs = site_tabs(site["index.md"])
-    assert [title for tab in tabs for title in tab] == ["Start", "Guides", "Operate", "Reference", "Develop"]
+    titles = [title for tab in tabs for title in tab]
+    assert titles == ["Start and lend", "Look up", "Special cases", "The library", "Contribute"]
     listed = re.findall(r"^- \[.+?\]\((.+?)\)", site["index.md"], re.MULTILINE)
     assert re.findall(r"[\w/-]+\.md", str(tabs)) == ["index.md", *listed]
 
