@@ -48,7 +48,12 @@ def _number(ctx: click.Context, param: click.Parameter, value: float) -> float:
     help="Real time to run, such as 40s or 5m; default: until Ctrl-C.",
 )
 @click.option("--port", type=click.IntRange(0, 65535), default=0, metavar="N", help="Port for kubectl; 0: a free one.")
-@click.option("--kubeconfig", type=_FILE, metavar="FILE", help="Write the kubeconfig here once the objects exist; it is removed at the end.")
+@click.option(
+    "--kubeconfig",
+    type=_FILE,
+    metavar="FILE",
+    help="Write the kubeconfig here once the objects exist; it is removed at the end.",
+)
 @click.option("--log", type=_FILE, metavar="FILE", help="Write the controllers' logs here.")
 def demo(**given: Any) -> None:
     """Watch machines come and go: the whole system in one process.

@@ -294,10 +294,8 @@ spec:
                         - kind
                         - spec
                       hostID:
-                        description: Identity of the server, such as its serial number. ScheduledMachines of a namespace
-                          with the same hostID take turns, and a reclaim or kill switch on one keeps all of them
-                          down. Without it, the address and port in infrastructureSpec identify the server; pools
-                          and selectors have neither, and need a hostID.
+                        description: Must not be set, or all hosts would be one server. Give each entry of spec.hosts
+                          its own hostID.
                         type: string
                         maxLength: 253
                         minLength: 1
