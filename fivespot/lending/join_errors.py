@@ -35,7 +35,7 @@ _CHECK_SUDO: Final = "to check sudo, run on the server as the SSH user"
 _SUDO: Final = "sudo -n true"
 _READ_LOG: Final = "the log of the provider's Pod names the command that has failed; to find that Pod"
 _PROVIDER_PODS: Final = "kubectl get pods -A -l cluster.x-k8s.io/provider"
-_ERRORS: Final = {
+JOIN_ERRORS: Final = {
     r"sudo required": JoinError(
         "the SSH user may not use sudo without a password",
         f"allow that in the server's sudoers; {_CHECK_SUDO}",
@@ -108,7 +108,7 @@ def with_plain_cause(message: str) -> str:
 
 
 def _known(providers_error: str) -> JoinError | None:
-    for pattern, error in _ERRORS.items():
+    for pattern, error in JOIN_ERRORS.items():
         if found := re.search(pattern, providers_error, re.IGNORECASE):
             return error._replace(cause=error.cause.format(*found.groups()))
     return None

@@ -10,14 +10,18 @@ from .api_reference import api_reference
 from .cli_reference import cli_reference
 from .content import DOCS
 from .controls_reference import controls_reference
+from .doctor_reference import doctor_reference
 from .python_reference import PAGES, python_reference
+from .remedies_reference import remedies_reference
 from .status_reference import status_reference
 
 _GENERATORS: dict[str, Callable[[], Iterable[str]]] = {
     "api.md": api_reference,
     "cli.md": cli_reference,
     "controls.md": controls_reference,
+    "doctor.md": doctor_reference,
     **{page: partial(python_reference, page) for page in PAGES},
+    "remedies.md": remedies_reference,
     "status.md": status_reference,
 }
 _MARK = "<!-- The rest is written by ./dev reference. Do not edit. -->"

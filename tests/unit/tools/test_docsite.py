@@ -12,13 +12,17 @@ import pytest
 
 from compat.public import PUBLIC, documented_names
 from docsite.content import DOCS, ROOT, site_content
+from docsite.doctor_reference import described_checks, findings
 from docsite.markup import prose
 from docsite.navigation import llms_txt, site_tabs
+from docsite.printed_texts import arguments_of
 from docsite.python_reference import PAGES
 from docsite.redirects import moved_pages, redirects
 from docsite.reference import reference_pages
 from docsite.status_reference import meanings, written_names
+from fivespot.cli.doctor.checks import CHECK_NAMES
 from fivespot.cli.main import cli
+from fivespot.guard import REFUSALS
 from fivespot.operator import Client
 from fivespot.providers.registry import SHIPPED
 
@@ -147,3 +151,28 @@ def test_guides_and_the_template_of_providers_have_one_way_in() -> None:
     files += ROOT.glob("fivespot/cli/_template/*.py.in")
     modules = set(re.findall(r"from (fivespot[\w.]*) import", "\n".join(map(Path.read_text, files))))
     assert {each for each in modules if not each.startswith("fivespot.testing")} == {"fivespot.providers.sdk"}
+
+
+def test_every_check_of_doctor_is_described_with_the_codes_in_its_source() -> None:
+    checks = described_checks()
+    assert set(checks) == set(CHECK_NAMES), "edit tools/docsite/checks.yaml"
+    described = {code for check in checks.values() for code in check["codes"]}
+    assert {code for code, *_ in findings()} - described == {"ReadFailed"}, "any check may report that one"
+
+
+def test_the_search_finds_errors_of_every_source(site: dict[str, str]) -> None:
+    page = site["reference/remedies.md"]
+    assert all(section.count("\n") > 10 for section in page.split("\n## ")[1:])
+    assert all(refusal.cause in page for refusal in REFUSALS.values())
+
+
+def test_a_text_that_depends_on_a_branch_is_not_quoted(tmp_path: Path) -> None:
+    (tmp_path / "check.py").write_text(
+        "advice = 'Wait.'\n"
+        "if late:\n"
+        "    advice = 'Call.'\n"
+        "else:\n"
+        "    result.error(f'{namespace}/{name} is lent', advice)\n"
+        "result.error('It is ' + state, advice)\n"
+    )
+    assert list(arguments_of({"error"}, tmp_path)) == [["… is lent", "Wait."], ["It is …", "…"]]

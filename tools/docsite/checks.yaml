@@ -1,0 +1,84 @@
+# What each check of `fivespot doctor` looks for, and the codes of its findings. Links start from docs/reference.
+
+versions:
+  finds: >-
+    Kubernetes or Cluster API is missing or too old, or the manager is of another release than the plugin.
+  codes: [KubernetesTooOld, ClusterApiMissing, ClusterApiUnsupported, VersionSkew]
+crds:
+  finds: >-
+    A CRD is missing, unusable, or differs from that of the release.
+  codes: [CrdMissing, CrdOutdated, CrdUnusable, CrdDiffers, CrdVersionSkew, OldStoredVersion]
+takeover:
+  finds: >-
+    [5-Spot](../guides/migrating-from-5-spot.md) still runs, or would misread a schedule.
+  codes: [FiveSpotRuns, LeaseNotShared, ScheduleMisread, AgentFieldsUsed]
+manager:
+  finds: >-
+    Nobody renews the Lease, or the [stop](../operate/operations.md#limits-and-the-stop) is set.
+  codes: [ManagerDown, Stopped, UnknownManager]
+namespaces:
+  finds: >-
+    A namespace is served by [two managers](../operate/operations.md#more-than-one-manager) or by none, or different
+    managers share a Lease.
+  codes: [NamespaceServedTwice, LeaseShared, NamespaceUnserved]
+rights:
+  finds: >-
+    The manager lacks a right for its controllers, or for a kind that machines use.
+  codes: [RightMissing]
+surplus:
+  finds: >-
+    The manager has rights that it does not need, such as those of 5-Spot.
+  codes: [SurplusRight]
+policies:
+  finds: >-
+    An admission policy is missing, unbound or weakened.
+  codes: [PolicyNotInForce]
+clock:
+  finds: >-
+    The leader's clock, or yours, differs from the API server's.
+  codes: [ManagerClockSkew, LocalClockSkew]
+messages:
+  finds: >-
+    [Messages](../operate/messages.md) cannot be sent. A note says if neither they nor the alerts are installed.
+  codes: [MessagesDown, MessagesBlind, DestinationFailing, NobodyIsTold, OwnersNotMailed]
+providers:
+  finds: >-
+    A schedule is not Ready or has a warning of its own, or its provider is a minute overdue.
+  codes: [ScheduleNotReady, ProviderSilent, ScheduleWarning]
+clusters:
+  finds: >-
+    A Cluster [lacks something](cluster-api.md#what-a-cluster-needs) for a join or a drain, or its stored certificate
+    expires within 30 days.
+  codes: [ControlPlaneMissing, DrainSkipped, InfrastructureMissing, KubeconfigMissing, KubeconfigUnlabelled,
+    KubeconfigUnusable, KubeconfigExpiring, KubeconfigExpired, CaMissing, CaKeyMissing, ProviderRightMissing,
+    ClusterNotReady]
+keys:
+  finds: >-
+    The Secret that an `sshKeyRef` names [does not exist](cluster-api.md#the-ssh-key), or lacks the entry `value` that
+    k0smotron reads.
+  codes: [SshKeyMissing]
+hosts:
+  finds: >-
+    Nothing would clean up a host of k0smotron, it has the address or name of one of the cluster's own nodes, a join
+    that was called off has left its Node, or it is lent and its Node has the name of another host. A note says if [too
+    many hosts](cluster-api.md#many-hosts) go back together.
+  codes: [NoCleanUp, WrongServer, AlreadyANode, ReserveTooShort]
+machines:
+  finds: >-
+    A machine, set or capacity has failed, is [late](../guides/handback.md#late), is not confirmed to be back, has
+    [missed its start](../guides/handback.md#a-missed-start), is not launchable, is ignored or is
+    [blocked](why.md#what-blocks-a-machine); a hold or reclaim has no end; or one server is named twice. Notes, which
+    fail no check, suggest the guard and [a reservation for the owner](#the-owners-reservation).
+  codes: [FleetObjectIgnored, FleetObjectInTrouble, MemberRefused, MemberNameTaken, ServerLentTwice, MachineFailed,
+    MachineStuck, HandbackLate, MachineIgnored, NotLaunchable, WorkloadAccessFailed, MemberEdited, MemberKept,
+    WaitingForServer, ServerTakenBack, SetMissing, MachinePending, NotConfirmed, Blocked, HandbackAtRisk, StartMissed,
+    HeldForever, ReclaimedForever, ServerShared, SameInfrastructure, NoGuard, NoReservation]
+orphans:
+  finds: >-
+    An object has fivespot's label, but its ScheduledMachine is gone.
+  codes: [Orphan]
+finalizers:
+  finds: >-
+    A deletion has waited for `--stuck-after` (30 minutes), or a hold or pause would block
+    [uninstalling](../operate/install.md#uninstall).
+  codes: [FinalizerStuck, DeletionHeld, KeptForReclaim]
