@@ -73,7 +73,7 @@ def test_a_program_on_the_host_takes_it_out_until_a_person_ends_that():
             rig = Rig(api, NAMESPACE, host.name)
             rig.wait_condition("ReclaimArmed", "False", timeout=120)
             refusal = rig.condition("ReclaimArmed")
-            role, _ = grant(api, manifests_of(PAGE))
+            role, _ = grant(api, manifests_of(REPOSITORY / "manifests/users/arm-reclaim.yaml"))
             [rule], granted = role["rules"], plane.audit_log.mark()
             assert refusal["reason"] == "ArmingFailed"
             assert all(word in refusal["message"] for word in (*rule["verbs"], role["metadata"]["namespace"]))

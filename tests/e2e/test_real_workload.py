@@ -38,7 +38,7 @@ def test_the_kata_file_is_there_before_the_join_and_edits_of_taints_reach_the_no
     with HostCluster(small_role=True) as cluster:
         api, [host] = cluster.plane.api, cluster.hosts
         allow_access(cluster.plane, NAMESPACE)
-        role, binding = manifests_of(DOCS / "operate/workload-clusters.md")
+        role, binding = manifests_of(DOCS.parent / "manifests/users/read-kata.yaml")
         role["rules"][0] |= {"resources": ["secrets"], "resourceNames": ["kata"]}
         grant(api, [role, binding])
         source = {"name": "kata", "namespace": SYSTEM_NAMESPACE}

@@ -25,7 +25,7 @@ pytestmark = [pytest.mark.server, pytest.mark.programs]
 ON, OFF = "with-access", "without-access"
 RBAC = "rbac.authorization.k8s.io"
 SETS = ("5spot.finos.org/v1alpha1", "ScheduledMachineSet")
-PAGE = DOCS / "operate/workload-clusters.md"
+KATA_ROLE = DOCS.parent / "manifests/users/read-kata.yaml"
 ADMITTED = "5spot.finos.org/admitted"
 
 
@@ -286,7 +286,7 @@ def test_a_manager_with_these_rights_admits_connects_and_copies(plane):
     start = len(plane.audit())
     with ManagerProcess(plane, f"--workload-namespaces={ON}", "--controllers=scheduledmachine"):
         eventually(lambda: condition("web", "KataConfigured").get("reason") == "SourceUnreadable", what="it is refused")
-        grant(api, manifests_of(PAGE))
+        grant(api, manifests_of(KATA_ROLE))
         eventually(lambda: copy() == b"one", what="the source is copied")
         api.patch("v1", "ConfigMap", "kata-settings", SYSTEM_NAMESPACE, {"data": {"kata-containers.toml": "two"}})
         eventually(lambda: copy() == b"two", what="the copy follows")
@@ -306,9 +306,9 @@ def test_a_manager_with_these_rights_admits_connects_and_copies(plane):
 @pytest.mark.contract("F7")
 @pytest.mark.usefixtures("connected")
 def test_each_verb_of_the_pages_role_for_kata_is_needed_and_is_named_when_it_is_missing(plane):
-    api, verbs = plane.api, manifests_of(PAGE)[0]["rules"][0]["verbs"]
+    api, verbs = plane.api, manifests_of(KATA_ROLE)[0]["rules"][0]["verbs"]
     for number, verb in enumerate(verbs):
-        role, binding = manifests_of(PAGE)
+        role, binding = manifests_of(KATA_ROLE)
         name = role["metadata"]["name"] = binding["metadata"]["name"] = binding["roleRef"]["name"] = f"less-{number}"
         role["rules"][0] |= {"resourceNames": [name], "verbs": [each for each in verbs if each != verb]}
         grant(api, [role, binding])
