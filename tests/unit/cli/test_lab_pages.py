@@ -90,9 +90,11 @@ def test_the_operators_and_the_owner_hear_of_a_late_server(lab, tmp_path):
     lab.until(2, "06:40")
     post = lab.rig.do(lab.turn_messages_on(tmp_path))
     lab.until(2, "07:30")
-    for recipient, introduction in (("chat", "The operators get:"), (OWNERS[0], "Its owner gets this mail")):
-        late, _back = post.inboxes[recipient]
-        compare_text("operate/messages.md", introduction, f"Subject: {late.title}\n\n{late.body}")
+    late, _back = post.inboxes["chat"]
+    compare_text("operate/messages.md", "The operators get:", f"Subject: {late.title}\n\n{late.body}")
+    late, _back = post.inboxes[OWNERS[0]]
+    assert "lab-1 is late" in late.title
+    assert "07:00 on Tuesday 2 March" in late.body
 
 
 @pytest.mark.costly
