@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 import re
 import shlex
 from pathlib import Path
@@ -10,7 +11,6 @@ import pytest
 from click.testing import CliRunner
 
 from fivespot.cli.main import cli
-from support.transcript import compare_text
 from unit.cli.why.judgements import GRACE
 
 ROOT = Path(__file__).resolve().parents[3]
@@ -27,15 +27,15 @@ def test_the_page_on_timelines_shows_what_the_command_prints(tmp_path: Path, mon
     [schedule] = re.findall(r"^```yaml\n(.*?)^```$", text, re.MULTILINE | re.DOTALL)
     (tmp_path / "nights.yaml").write_text(schedule)
     monkeypatch.chdir(tmp_path)
-    shown = consoles("reference/timeline.md")
-    assert len(shown) == 2
-    for command, printed in shown:
-        result = CliRunner().invoke(cli, shlex.split(command), catch_exceptions=False)
-        assert result.output == printed, command
+    [(command, printed)] = consoles("reference/timeline.md")
+    assert CliRunner().invoke(cli, shlex.split(command), catch_exceptions=False).output == printed
+
+    document = json.loads(CliRunner().invoke(cli, f"{command} -o json").output)
+    keys = {*document, *document["transitions"][0], *document["overridden"][0]}
+    assert keys <= set(re.findall(r"`(\w+)`", text.partition("## JSON")[2]))
 
     (tmp_path / "nights.yaml").write_text(f"{schedule}  leadTime: 15m\n")
-    with_lead_time = CliRunner().invoke(cli, shlex.split(shown[0][0])).output.splitlines(keepends=True)
-    compare_text("reference/timeline.md", "With `leadTime: 15m`", "".join(with_lead_time[3:5]))
+    assert "░██  00:00-06:00, 21:45-24:00 (00:00-06:00, 22:00-24:00)" in CliRunner().invoke(cli, command).output
 
 
 def test_the_page_on_reasons_shows_what_the_command_prints() -> None:

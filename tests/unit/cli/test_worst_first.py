@@ -16,7 +16,6 @@ from fivespot.cli.board.view import BoardView, Frame
 from fivespot.lending.kinds import MACHINES, SETS
 from fivespot.runtime import Change, ChangeType
 from support.rows import lending_row
-from support.transcript import compare_text
 from unit.cli.lab import march
 
 COLUMNS, LINES = 120, 24
@@ -44,6 +43,20 @@ def in_one_line(text):
     return " ".join(text.split())
 
 
+FORTY_DESKS = """\
+default/sms/lab has 40 hosts: 1 not confirmed, 30 not ready, 9 lent.
+Hosts      lab-38: not confirmed: jobs may still run on server 192.0.2.138:22: its guard sent no
+           receipt at Tue 2027-03-02 06:11:01
+           lab-1, lab-2, lab-3, lab-4, lab-5 and 25 more: not ready: the server is off or
+           unreachable
+To tell    lab-38: owner ben@example.com, server 192.0.2.138
+Schedule   TimeBasedSpotSchedule/nights: active
+To do      See what to do about lab-38:
+             $ fivespot why default/lab-38
+Times are in Europe/Berlin.
+"""
+
+
 @pytest.mark.costly
 @pytest.mark.contract("B4.12")
 @pytest.mark.parametrize("off_from", ["06:00", "06:05"])
@@ -60,7 +73,7 @@ def test_of_forty_desks_the_one_that_may_run_jobs_comes_before_thirty_that_are_o
 
     if off_from == "06:00":
         lab.until(2, "06:32")
-        compare_text("reference/why.md", "## The worst comes first", lab.run("why sms/lab"))
+        assert lab.run("why sms/lab") == FORTY_DESKS
 
     for time in ("06:35", "07:10"):
         lab.until(2, time)

@@ -13,7 +13,6 @@ from fivespot.runtime.resources import LEASES
 from fivespot.testing.clusterapi.core import MACHINES
 from fivespot.testing.faults import Fail, Rule
 from fivespot.views.leaders import CLUSTER_API_LEASE, MANAGER_LEASE
-from support.transcript import DOCS
 from support.ui_fleet import HOURS
 
 pytestmark = pytest.mark.contract("B4.14")
@@ -86,6 +85,20 @@ def test_the_lease_of_a_real_election_tells_that_its_manager_has_died(lab):
     assert (reasons(why(lab)), codes(why(lab))[0]) == (["NotReported"], "CheckManager")
 
 
+WITHOUT_A_MANAGER = """\
+default/lab-1 was lent when its controller last reported.
+No manager has acted on its reclaim. Its guard, a script on the server, will stop the jobs at
+  Tue 2027-03-02 06:59:30, even offline.
+To do      Find out why no manager acts, and start one:
+             $ kubectl -n 5spot-system get deployments,pods,leases
+           To get the server back meanwhile, run on the server:
+             $ sudo /usr/local/bin/fivespot-host take-back
+Contact    owner ana@example.com, server 192.0.2.101
+Also       It is reclaimed by ana@example.com until Mon 2027-03-01 22:05.
+Times are in Europe/Berlin.
+"""
+
+
 @pytest.mark.parametrize("status", [403, 500])
 def test_without_the_leases_an_order_that_stays_unreported_tells(lab, status):
     lent(lab)
@@ -96,7 +109,7 @@ def test_without_the_leases_an_order_that_stays_unreported_tells(lab, status):
     assert (bool(answer["warning"]), answer["next"]) == (True, [])
     lab.rig.wait(70)
     assert (reasons(why(lab)), codes(why(lab))[:2]) == (["NotReported"], ["CheckManager", "TakeBack"])
-    assert lab.run("why lab-1") in (DOCS / "reference/why.md").read_text()
+    assert lab.run("why lab-1") == WITHOUT_A_MANAGER
 
 
 def test_a_cluster_that_cluster_api_cannot_reach_is_not_blamed_on_the_server(lab):
