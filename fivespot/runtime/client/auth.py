@@ -45,6 +45,7 @@ class Access:
     :param tls_identity: digest of everything ``tls`` was made from; equal digests mean equivalent contexts.
     :param source: origin of the configuration, for messages.
     :param context: the kubeconfig's context; "" without a kubeconfig.
+    :param disable_compression: the kubeconfig's ``disable-compression``.
     """
 
     server: str
@@ -61,6 +62,7 @@ class Access:
     source: str = ""
     context: str = ""
     anonymous: bool = False
+    disable_compression: bool = False
 
     def same(self, other: Access) -> bool:
         """Whether requests and connections would be the same."""

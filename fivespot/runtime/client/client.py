@@ -34,6 +34,8 @@ if TYPE_CHECKING:
 _APPLY: Final = "application/apply-patch+yaml"
 _JSON: Final = "application/json"
 _SCALE: Final = {"apiVersion": "autoscaling/v1", "kind": "Scale"}
+_REVIEWS: Final = ("/apis/authorization.k8s.io/", "/apis/authentication.k8s.io/v1/selfsubjectreviews")
+"""Questions that are posted, and can be repeated. TokenReviews are left out, because any stranger can cause one."""
 
 
 class WriteResult(enum.Enum):
@@ -167,7 +169,7 @@ class Client(Reader):
             body,
             f"{method} {parts.path}",
         )
-        repeat = Repeat.ALWAYS if method in {"GET", "HEAD"} else Repeat.UNSENT
+        repeat = Repeat.ALWAYS if method in {"GET", "HEAD"} or path.startswith(_REVIEWS) else Repeat.UNSENT
         return (await self._sender.send(request, repeat)).body
 
     # -- writes --------------------------------------------------------------------------------------------------

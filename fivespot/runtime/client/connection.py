@@ -123,7 +123,8 @@ async def connect(
     :param clock: defaults to the system's; the same holds for ``rng``.
     :param offload: reads a kubeconfig; by default in a thread of its own. Requests wait for a renewal of credentials,
         so do not share it with work that can take long.
-    :param compress: accept compressed responses: worth the CPU time over slow links only.
+    :param compress: accept compressed responses, unless the kubeconfig has ``disable-compression``: worth the CPU time
+        over slow links only.
     :param like_kubectl: use kubectl's order, as a command for people should: ``~/.kube/config`` comes before the pod's
         ServiceAccount, which is used only if the kubeconfig selects no cluster.
     :raises ConfigError: in one line, which file or field cannot be used, and why.
@@ -151,6 +152,7 @@ async def connect(
             log("no credentials are sent to a server without TLS", source=access.source)
         else:
             _logger.warning("no credentials are configured, requests are anonymous", source=access.source)
+    compress = compress and not access.disable_compression
     transport = HttpTransport(credentials, user_agent=user_agent or default_user_agent(), compress=compress)
     client = Client(transport, field_manager=field_manager, clock=clock, rng=rng, observe_request=observe_request)
     return Connection(client, transport, access.namespace, in_cluster, access.server, access.source)

@@ -123,6 +123,7 @@ def _read(selected: KubeconfigContext, present: Sequence[Path]) -> tuple[Access,
         source=selected.source,
         context=selected.name,
         anonymous=not basic,
+        disable_compression=selected.cluster.get("disable-compression") is True,
     )
     # As kubectl: without TLS no credentials are sent, and no plugin is run.
     return access, _credentials(selected.user) if server.startswith("https:") else {}

@@ -546,6 +546,25 @@ async def test_a_create_is_never_repeated_once_its_bytes_were_sent(step: Step) -
 
 
 @pytest.mark.virtual_time
+@pytest.mark.parametrize("step", [LOST, THROTTLED])
+@pytest.mark.parametrize(
+    ("resource", "attempts"),
+    [
+        ("authorization.k8s.io/v1/subjectaccessreviews", 4),
+        ("authorization.k8s.io/v1/selfsubjectaccessreviews", 4),
+        ("authentication.k8s.io/v1/selfsubjectreviews", 4),
+        ("authentication.k8s.io/v1/tokenreviews", 1),
+        ("example.com/v1/codereviews", 1),
+    ],
+)
+async def test_a_review_is_repeated_unless_a_stranger_can_cause_it(step: Step, resource: str, attempts: int) -> None:
+    setup = Setup(*[step] * 4)
+    with pytest.raises(errors.FivespotError):
+        await setup.client.raw("POST", f"/apis/{resource}", body=b"{}")
+    assert len(setup.transport.requests) == attempts
+
+
+@pytest.mark.virtual_time
 async def test_a_create_that_never_left_is_sent_again() -> None:
     setup = Setup(UNREACHABLE, UNREACHABLE, answer(machine(), 201))
     await setup.client.create(MACHINES, machine())

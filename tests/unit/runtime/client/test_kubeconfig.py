@@ -1261,3 +1261,12 @@ async def test_renewed_oidc_tokens_are_not_written_to_a_pipe_or_beside_it(tmp_pa
             async with asked(wire, path) as seen:
                 assert seen.headers["authorization"] == "Bearer new"
     assert await asyncio.to_thread(lambda: [each.is_fifo() for each in tmp_path.glob("k*")]) == [True]
+
+
+@pytest.mark.parametrize(("disabled", "encoding"), [(True, "identity"), (False, "gzip"), (None, "gzip")])
+async def test_a_kubeconfig_can_disable_compression(tmp_path: Path, disabled: bool | None, encoding: str) -> None:
+    async with serving(accept) as wire:
+        path = write(tmp_path / "k", config(wire.url, **{"disable-compression": disabled}))
+        async with await connect(kubeconfig=str(path), compress=True) as connection:
+            await connection.check()
+    assert wire.seen[0].headers["accept-encoding"] == encoding
