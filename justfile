@@ -61,12 +61,12 @@ test-real *ARGS: build-controlplane
     @python -m compileall -qq -j 0 fivespot tools
     @pytest --server real -m "(server or programs or costly) and not alone" -n {{ server_jobs }} {{ by_file }} "$@"
 
-# Run the demo and the daily commands on the lowest dependencies that pyproject.toml allows; needs Python 3.11
+# Run the demo, the daily commands and both clients on the lowest dependencies that pyproject.toml allows; needs Python 3.11
 test-lowest:
     @uv venv --quiet --clear --python .venv/bin/python .cache/lowest
     @python -m pip --python .cache/lowest/bin/python install --quiet --no-deps --no-compile --require-hashes --only-binary=:all: -r requirements/lowest.txt
     PYTHONPATH="$PWD" .cache/lowest/bin/python -m fivespot.cli demo --headless --for 20s
-    PYTHONPATH="$PWD" .cache/lowest/bin/python -m pytest --noconftest tests/laptop
+    PYTHONPATH="$PWD" .cache/lowest/bin/python -m pytest --noconftest tests/laptop tests/unit/runtime/client/test_{http,api_client}.py
 
 [private]
 alias unit := test

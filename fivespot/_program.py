@@ -7,9 +7,10 @@ import sys
 from collections.abc import Callable, Mapping, Sequence
 
 from fivespot.runtime import ConfigError, Manager, ManagerSettings, run
+from fivespot.runtime.client.connection import ApiClientFactory
 from fivespot.runtime.clock import system_random
 from fivespot.runtime.telemetry import LogFormat
-from fivespot.settings import EVENT_LOOP, in_pod, program_settings
+from fivespot.settings import CLIENT, EVENT_LOOP, in_pod, program_settings
 
 
 def run_program(
@@ -24,14 +25,19 @@ def run_program(
     settings: ManagerSettings | None = None,
     log_format: LogFormat,
     verbosity: int,
+    client: ApiClientFactory | None,
 ) -> None:
     """Call :func:`fivespot.runtime.run` with the settings that the variables give, unless there are ``settings``.
 
     :param reconcilers: what the program runs, as its Lease lists it.
+    :param client: makes the program's own ``ApiClient``; None for the client that the variables name.
     :raises SystemExit: with code 2 and one line on standard error, where a variable cannot be used.
     """
     try:
         event_loop = EVENT_LOOP.read(environ)
+        named = CLIENT.read(environ)
+        if client is not None and environ.get(CLIENT.variable) and named == "fivespot":
+            raise ConfigError(f"this program has an ApiClient of its own; remove {CLIENT.flag} or {CLIENT.variable}")
         if settings is None:
             # Outside a pod nothing promises that the host's name is ours alone.
             identity = f"{socket.gethostname()}_{int(system_random().random() * 2**48):012x}"
@@ -49,4 +55,5 @@ def run_program(
         log_format=log_format,
         verbosity=verbosity,
         event_loop=event_loop,
+        client=client or named,
     )

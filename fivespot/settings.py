@@ -15,6 +15,7 @@ from fivespot.runtime.errors import ConfigError
 
 if TYPE_CHECKING:  # `fivespot manager --help` reads this module, and loads neither the manager nor the schedules
     from fivespot.runtime import ElectionSettings, ManagerSettings, ServingSettings
+    from fivespot.runtime.client.connection import ClientName
     from fivespot.runtime.manager.entrypoint import EventLoop
 
 _TRUE: Final = frozenset({"1", "true", "t", "yes", "y", "on"})
@@ -82,6 +83,13 @@ def _event_loop(text: str) -> EventLoop:
     raise ValueError(f"{text!r} is not an event loop; write asyncio, uvloop or auto")
 
 
+def _client(text: str) -> ClientName:
+    match text.lower():
+        case "fivespot" | "kubernetes-asyncio" as name:
+            return name
+    raise ValueError(f"{text!r} is not a client; write fivespot or kubernetes-asyncio")
+
+
 METRICS_PORT: Final = Setting("METRICS_PORT", "--metrics-port", 8080, _port)
 HEALTH_PORT: Final = Setting("HEALTH_PORT", "--health-port", 8081, _port)
 ENABLE_LEADER_ELECTION: Final[Setting[bool | None]] = Setting(
@@ -95,6 +103,7 @@ LEASE_RENEW_DEADLINE: Final = Setting("LEASE_RENEW_DEADLINE_SECONDS", "--lease-r
 LEASE_RETRY_PERIOD: Final = Setting("LEASE_RETRY_PERIOD_SECONDS", "--lease-retry-period-secs", 2.0, _seconds)
 POD_NAME: Final = Setting("POD_NAME", "--pod-name", "", str)
 EVENT_LOOP: Final[Setting[EventLoop]] = Setting("EVENT_LOOP", "--event-loop", "asyncio", _event_loop)
+CLIENT: Final[Setting[ClientName]] = Setting("FIVESPOT_CLIENT", "--client", "fivespot", _client)
 
 
 def in_pod(environ: Mapping[str, str], kubeconfig: str | None) -> bool:

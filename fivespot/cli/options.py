@@ -16,6 +16,7 @@ from fivespot.providers.registry import SHIPPED
 from fivespot.providers.sdk import Provider
 from fivespot.providers.settings import ProviderSettings
 from fivespot.runtime import ConfigError
+from fivespot.runtime.client.connection import ClientName
 from fivespot.runtime.manager.entrypoint import EventLoop
 from fivespot.settings import ProcessSettings, lease_name
 
@@ -103,6 +104,7 @@ class ManagerOptions(ProcessSettings):
     ui_actions: bool = False
     contact: str = ""
     event_loop: EventLoop
+    client: ClientName = "fivespot"
 
     @classmethod
     def parse(cls, given: dict[str, Any]) -> ManagerOptions:

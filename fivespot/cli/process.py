@@ -78,6 +78,7 @@ async def _main(options: ManagerOptions) -> None:
         user_agent=f"fivespot/{__version__}",
         clock=clock,
         rng=rng,
+        client=options.client,
     )
     connection = await unless_stopped(stop, connecting)
     if connection is None:
@@ -93,6 +94,7 @@ async def _main(options: ManagerOptions) -> None:
             version=__version__,
             tzdata=TZDATA_RELEASE,
             server=connection.server,
+            client=options.client,
             controllers=options.reconcilers,
             namespaces=options.namespaces or "all",
             dry_run=options.dry_run,

@@ -11,6 +11,7 @@ import structlog
 
 from fivespot._program import run_program
 from fivespot.runtime import GroupKind, Key, Manager
+from fivespot.runtime.client.connection import ApiClientFactory
 from fivespot.runtime.manager import ControllerFactory
 from fivespot.runtime.operator.rights import declared_rules
 from fivespot.settings import LEASE_NAME, LEASE_NAMESPACE, in_pod
@@ -68,12 +69,14 @@ class Operator:
         """The CustomResourceDefinitions, for an installation in the namespace of the operator's name."""
         return self._definitions_for(Key(self.name, self.name))
 
-    def main(self, arguments: Sequence[str] | None = None) -> None:
+    def main(self, arguments: Sequence[str] | None = None, *, client: ApiClientFactory | None = None) -> None:
         """Run until SIGTERM or SIGINT, with the flags of the command line; ``--help`` lists them.
 
         In a pod it serves metrics, probes and webhooks, and its controllers run while it holds the Lease
         ``<name>-leader``. Elsewhere it does each only if a flag or a variable says so, and listens on loopback.
 
+        :param client: makes the ``ApiClient`` of kubernetes_asyncio to run on; see
+            :func:`~fivespot.runtime.client.connect`.
         :raises SystemExit: with code 2, where a flag, a variable, a file or a credential cannot be used.
         """
         flags = parse_flags(self.name, arguments, webhooks=self.webhooks is not None)
@@ -102,6 +105,7 @@ class Operator:
             namespaces=flags.namespaces,
             log_format=flags.log_format,
             verbosity=flags.verbosity,
+            client=client,
         )
 
     def manifests(self, image: str, *, namespace: str = "") -> list[dict[str, Any]]:

@@ -24,6 +24,7 @@ _SETTINGS: Final[Sequence[tuple[settings.Setting[Any], str, str]]] = (
     (settings.LEASE_RETRY_PERIOD, "SECONDS", "between two attempts on the Lease; default {default:g}"),
     (settings.POD_NAME, "NAME", "the identity in the Lease; by default one is made up"),
     (settings.EVENT_LOOP, "NAME", "asyncio, uvloop or auto; default {default}"),
+    (settings.CLIENT, "NAME", "fivespot or kubernetes-asyncio, for requests to the API server; default {default}"),
 )
 
 

@@ -243,6 +243,9 @@ podSecurityContext:
   seccompProfile:
     type: RuntimeDefault
 
+# What the managers send their requests with: fivespot, or kubernetes-asyncio, which needs more CPU time and memory.
+client: fivespot
+
 extraArgs: []
 extraEnv: []
 extraVolumes: []

@@ -208,6 +208,11 @@ def test_extra_arguments_of_the_machine_controller_do_not_reach_the_fleet_but_a_
     assert (given["lease_name"], given["dry_run"]) == ("5spot-fleet-leader", True)
 
 
+def test_the_choice_of_a_client_reaches_every_manager() -> None:
+    deployments = [body for body in customized().values() if body["kind"] == "Deployment"]
+    assert {flags(body).get("client") for body in deployments} == {"kubernetes-asyncio"}
+
+
 def test_the_default_time_to_become_ready_reaches_the_fleet() -> None:
     assert flags(chart(limits={"readyTimeout": "1h"})["Deployment/5spot-fleet"])["ready_timeout"] == "1h"
 

@@ -126,7 +126,9 @@ def definition(group: str, kind: str) -> dict[str, Any]:
 # Hello world -----------------------------------------------------------------------------------------------------
 
 
-@pytest.mark.parametrize(("file", "children"), [("notes.py", ["one"]), ("copies.py", ["one-draft", "one-final"])])
+@pytest.mark.parametrize(
+    ("file", "children"), [("notes.py", ["one"]), ("own_client.py", ["one"]), ("copies.py", ["one-draft", "one-final"])]
+)
 def test_hello_world_owns_a_child_and_reports_what_the_server_refuses(
     api: Api, place: str, start: Start, tmp_path: Path, file: str, children: list[str]
 ) -> None:

@@ -106,6 +106,13 @@ def _log_format() -> Literal["json", "text"]:
 @exchange_data_option
 @click.option("--kubeconfig", metavar="FILE", help="Default: in-cluster credentials, or KUBECONFIG.")
 @click.option("--context", metavar="NAME", help="Context of the kubeconfig; default its current one.")
+@click.option(
+    "--client",
+    **_setting("client", settings.CLIENT),
+    metavar="[fivespot|kubernetes-asyncio]",
+    help="What logs in and sends requests to the API server. kubernetes-asyncio is for a proxy or a login that "
+    "fivespot's own client does not understand, and needs more CPU time and memory.",
+)
 @click.option("--dry-run", is_flag=True, help="Compute all decisions and write nothing; see the log and /debug/plans.")
 @_limit("--max-deletions-per-minute", help="Limit on deletions of machines by schedule; default none.")
 @click.option(

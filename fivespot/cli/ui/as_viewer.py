@@ -4,22 +4,27 @@ from __future__ import annotations
 
 from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager
-from typing import Final
+from typing import Final, Protocol, runtime_checkable
 
 import msgspec
 
 from fivespot.lending.status import value_at
 from fivespot.runtime import Client, Clock
-from fivespot.runtime.client.http import HttpTransport
+from fivespot.runtime.client.transport import Transport
 from fivespot.ui.viewers import Denied, Viewer
 
 _REVIEW: Final = b'{"apiVersion":"authentication.k8s.io/v1","kind":"SelfSubjectReview"}'
 
 
+@runtime_checkable
+class Delegating(Protocol):
+    """A transport that can send somebody else's token."""
+
+    def with_authorization(self, authorization: str) -> Transport: ...
+
+
 @asynccontextmanager
-async def as_viewer(
-    transport: HttpTransport, clock: Clock, viewer: Viewer, authorization: str
-) -> AsyncIterator[Client]:
+async def as_viewer(transport: Delegating, clock: Clock, viewer: Viewer, authorization: str) -> AsyncIterator[Client]:
     """Open such a client. :raises Denied: the API server takes it for somebody else."""
     client = Client(transport.with_authorization(authorization), field_manager="fivespot-ui", clock=clock)
     try:

@@ -9,11 +9,10 @@ import structlog
 from fivespot.cli.options import ManagerOptions
 from fivespot.runtime import Manager
 from fivespot.runtime.client import Connection
-from fivespot.runtime.client.http import HttpTransport
 from fivespot.runtime.manager.serving_certificate import ServingCertificate
 from fivespot.ui import ReviewedViewers, UiSettings, WebUi
 
-from .as_viewer import as_viewer
+from .as_viewer import Delegating, as_viewer
 
 _log = structlog.get_logger(__name__)
 
@@ -24,7 +23,7 @@ def add_ui(manager: Manager, options: ManagerOptions, connection: Connection) ->
     context, client = manager.context, manager.context.ungated_client
     act_as = None
     if options.ui_actions:
-        assert isinstance(connection.transport, HttpTransport)
+        assert isinstance(connection.transport, Delegating)
         act_as = partial(as_viewer, connection.transport, context.clock)
     settings = UiSettings(
         address=manager.settings.serving.bind_address,

@@ -9,6 +9,7 @@ from typing import Any
 
 from fivespot._program import run_program
 from fivespot.runtime import Manager, ManagerSettings
+from fivespot.runtime.client.connection import ApiClientFactory
 from fivespot.runtime.telemetry import LogFormat
 
 from .controller import build_controller
@@ -24,14 +25,15 @@ def run(
     settings: ManagerSettings | None = None,
     log_format: LogFormat = "json",
     verbosity: int = 0,
+    client: ApiClientFactory | None = None,
 ) -> None:
     """Run providers until SIGTERM or SIGINT; the main function of a program.
 
     In a pod it serves metrics on port 8080 and health on 8081, and works only while it holds the Lease
     ``5spot-<kinds>-leader``, so that a second replica stands by. Elsewhere it does neither. The variables of ``fivespot
     manager`` are read: ``METRICS_PORT``, ``HEALTH_PORT``, ``ENABLE_LEADER_ELECTION``, ``LEASE_NAME``,
-    ``POD_NAMESPACE``, ``POD_NAME``, the three of the Lease's times, ``EVENT_LOOP``, and those of OpenTelemetry that ask
-    for traces.
+    ``POD_NAMESPACE``, ``POD_NAME``, the three of the Lease's times, ``EVENT_LOOP``, ``FIVESPOT_CLIENT``, and those of
+    OpenTelemetry that ask for traces.
 
     :param name: the name of the program: user agent and field manager. Events carry the kind, in lower case.
     :param settings: endpoints and leader election, instead of what the environment says.
@@ -56,4 +58,5 @@ def run(
         settings=settings,
         log_format=log_format,
         verbosity=verbosity,
+        client=client,
     )

@@ -13,7 +13,7 @@ from collections.abc import Awaitable, Callable, Iterable
 from dataclasses import dataclass, field, replace
 from datetime import datetime, timedelta
 from pathlib import Path
-from typing import Final
+from typing import Any, Final
 
 from fivespot.runtime._files import read_repeatably
 from fivespot.runtime.clock import Clock, Offload
@@ -46,6 +46,7 @@ class Access:
     :param source: origin of the configuration, for messages.
     :param context: the kubeconfig's context; "" without a kubeconfig.
     :param disable_compression: the kubeconfig's ``disable-compression``.
+    :param api_client: the ``ApiClient`` of kubernetes_asyncio that has all this, if the requests go through one.
     """
 
     server: str
@@ -63,6 +64,7 @@ class Access:
     context: str = ""
     anonymous: bool = False
     disable_compression: bool = False
+    api_client: Any = field(default=None, repr=False)
 
     def same(self, other: Access) -> bool:
         """Whether requests and connections would be the same."""
@@ -118,6 +120,11 @@ class Credentials:
         self._last_forced: float | None = None
         self._reloading: asyncio.Task[bool] | None = None
         self._closed = False
+
+    @property
+    def present(self) -> Access | None:
+        """The access that was loaded last, without any check; None before the first load."""
+        return self._access
 
     async def current(self) -> Access:
         """Return the access to use for a request.

@@ -7,12 +7,12 @@ import contextlib
 import functools
 import hashlib
 import os
-from collections.abc import Callable, Mapping
+from collections.abc import Awaitable, Callable, Mapping
 from dataclasses import dataclass, replace
 from datetime import datetime
 from pathlib import Path
 from types import TracebackType
-from typing import Final, Self
+from typing import TYPE_CHECKING, Final, Literal, Self, TypeAlias
 from urllib.parse import urlsplit
 
 from fivespot._deprecated import renamed
@@ -23,7 +23,7 @@ from fivespot.runtime.telemetry.logs import ClientLogger
 from .auth import Access, Credentials, Load, digest_files
 from .client import Client
 from .http import HttpTransport
-from .kubeconfig import load_kubeconfig
+from .kubeconfig import Login, load_kubeconfig
 from .kubeconfig_context import selected_names
 from .proxy import is_local, proxy_from_environment
 from .reader import REQUEST_LIMITS
@@ -32,6 +32,15 @@ from .responses import failure, one_line
 from .sender import succeeded
 from .tls import client_context
 from .transport import Request, Transport
+
+if TYPE_CHECKING:
+    from kubernetes_asyncio.client import ApiClient
+else:
+    ApiClient = object  # so that signatures can be resolved without loading the library
+
+ClientName: TypeAlias = Literal["fivespot", "kubernetes-asyncio"]
+ApiClientFactory: TypeAlias = Callable[[], ApiClient | Awaitable[ApiClient]]
+ClientChoice: TypeAlias = ClientName | ApiClient | ApiClientFactory
 
 CHECK_SECONDS: Final = 10.0
 """Time limit of :meth:`Connection.check`, for which a person waits."""
@@ -107,6 +116,7 @@ async def connect(
     observe_request: Callable[[str, int], None] | None = None,
     compress: bool = False,
     like_kubectl: bool = False,
+    client: ClientChoice = "fivespot",
 ) -> Connection:
     """Connect to an API server::
 
@@ -127,18 +137,50 @@ async def connect(
         over slow links only.
     :param like_kubectl: use kubectl's order, as a command for people should: ``~/.kube/config`` comes before the pod's
         ServiceAccount, which is used only if the kubeconfig selects no cluster.
+    :param client: what sends the requests. ``kubernetes-asyncio`` selects that library, which then also logs in. You
+        can pass an ``ApiClient`` of it, which you close yourself, or a function that makes one. The function may be
+        ``async``, and is called again when the server answers 401.
     :raises ConfigError: in one line, which file or field cannot be used, and why.
     """
     environ = dict(os.environ)
     clock = clock or SystemClock()
     offload = offload or DedicatedOffload()
-    if like_kubectl:
-        load, in_cluster = await offload.run(_select_like_kubectl, kubeconfig, context, environ, offload)
+    user_agent = user_agent or default_user_agent()
+
+    async def select(login: Login | None) -> tuple[Load, bool]:
+        if like_kubectl:
+            return await offload.run(_select_like_kubectl, kubeconfig, context, environ, offload, login)
+        return select_source(kubeconfig, context, environ, offload=offload, login=login)
+
+    transport: Transport
+    if client == "fivespot":
+        load, in_cluster = await select(None)
+        # The files of a ServiceAccount are in memory (tmpfs), so reading them needs no thread.
+        reader = InlineOffload() if in_cluster else offload
+        credentials = Credentials(functools.partial(_load_with_proxy, load, environ), clock=clock, offload=reader)
+        access = await _first_access(credentials)
+        compress = compress and not access.disable_compression
+        transport = HttpTransport(credentials, user_agent=user_agent, compress=compress)
     else:
-        load, in_cluster = select_source(kubeconfig, context, environ, offload=offload)
-    # The files of a ServiceAccount are in memory (tmpfs), so reading them needs no thread.
-    offload = InlineOffload() if in_cluster else offload
-    credentials = Credentials(functools.partial(_load_with_proxy, load, environ), clock=clock, offload=offload)
+        from . import api_client_logins, api_client_transport  # noqa: PLC0415 - kubernetes_asyncio takes 38 MiB
+
+        if client == "kubernetes-asyncio":
+            logins = api_client_logins.LibraryLogins(user_agent)
+            load, in_cluster = await select(logins.from_kubeconfig)
+            load = functools.partial(logins.from_pod, load, environ) if in_cluster else load
+        elif kubeconfig or context:
+            raise ConfigError("client: the program's own ApiClient chooses the cluster; name no kubeconfig or context")
+        else:
+            load, in_cluster = functools.partial(api_client_logins.from_program, client), False
+        transport = api_client_transport.ApiClientTransport(
+            load, clock=clock, offload=offload, compress=compress, borrowed=client
+        )
+        access = await _first_access(transport.credentials)
+    made = Client(transport, field_manager=field_manager, clock=clock, rng=rng, observe_request=observe_request)
+    return Connection(made, transport, access.namespace, in_cluster, access.server, access.source)
+
+
+async def _first_access(credentials: Credentials) -> Access:
     try:
         access = await credentials.current()
     except BaseException:
@@ -152,10 +194,7 @@ async def connect(
             log("no credentials are sent to a server without TLS", source=access.source)
         else:
             _logger.warning("no credentials are configured, requests are anonymous", source=access.source)
-    compress = compress and not access.disable_compression
-    transport = HttpTransport(credentials, user_agent=user_agent or default_user_agent(), compress=compress)
-    client = Client(transport, field_manager=field_manager, clock=clock, rng=rng, observe_request=observe_request)
-    return Connection(client, transport, access.namespace, in_cluster, access.server, access.source)
+    return access
 
 
 def select_source(
@@ -166,29 +205,30 @@ def select_source(
     service_account: Path | None = None,
     home: Path | None = None,
     offload: Offload | None = None,
+    login: Login | None = None,
 ) -> tuple[Load, bool]:
     """Choose where to load the access from; the flag says whether that is the pod's ServiceAccount.
 
     :raises ConfigError: there is no configuration.
     """
     if named := _named_files(kubeconfig, environ):
-        return _from_files(named, context, offload, must_exist=bool(kubeconfig)), False
+        return _from_files(named, context, offload, login, must_exist=bool(kubeconfig)), False
     account = service_account or SERVICE_ACCOUNT
     token = account / "token"
     if not context and _is_pod(environ, account):
         return functools.partial(_from_pod, environ, account), True
     usual = (home or Path.home()) / ".kube" / "config"
     if usual.exists():
-        return _from_files([usual], context, offload), False
+        return _from_files([usual], context, offload, login), False
     raise ConfigError(f"no kubeconfig: none was given, KUBECONFIG is not set, {token} and {usual} do not exist")
 
 
 def _select_like_kubectl(
-    kubeconfig: str | None, context: str | None, environ: Mapping[str, str], offload: Offload
+    kubeconfig: str | None, context: str | None, environ: Mapping[str, str], offload: Offload, login: Login | None
 ) -> tuple[Load, bool]:
     """Choose as client-go's DeferredLoadingClientConfig does. Blocking."""
     if not _is_pod(environ, SERVICE_ACCOUNT):
-        return select_source(kubeconfig, context, environ, offload=offload)
+        return select_source(kubeconfig, context, environ, offload=offload, login=login)
     paths = kubeconfig_files(kubeconfig, environ)
     cluster, namespace = selected_names([path for path in paths if kubeconfig or path.exists()], context)
     # The pod's namespace applies even in another cluster.
@@ -197,7 +237,7 @@ def _select_like_kubectl(
         namespace = namespace or (SERVICE_ACCOUNT / "namespace").read_text().strip()
     source: Load = functools.partial(_from_pod, environ, SERVICE_ACCOUNT)
     if cluster:
-        source = _from_files(paths, context, offload, must_exist=bool(kubeconfig))
+        source = _from_files(paths, context, offload, login, must_exist=bool(kubeconfig))
 
     async def load(now: datetime) -> Access:
         return replace(await source(now), namespace=namespace or "default")
@@ -264,10 +304,14 @@ async def _from_pod(environ: Mapping[str, str], folder: Path, now: datetime) -> 
     return load_incluster(now, environ=environ, folder=folder)
 
 
-def _from_files(paths: list[Path], context: str | None, offload: Offload | None, *, must_exist: bool = False) -> Load:
+def _from_files(
+    paths: list[Path], context: str | None, offload: Offload | None, login: Login | None, *, must_exist: bool = False
+) -> Load:
     async def load(now: datetime) -> Access:
         nonlocal context
-        access = await load_kubeconfig(now, paths=paths, context=context, must_exist=must_exist, offload=offload)
+        access = await load_kubeconfig(
+            now, paths=paths, context=context, must_exist=must_exist, offload=offload, login=login
+        )
         # A later `kubectl config use-context` is not meant for a process that is running.
         context = access.context
         return access

@@ -10,7 +10,7 @@ import base64
 import hashlib
 import re
 import tempfile
-from collections.abc import Mapping, Sequence
+from collections.abc import Awaitable, Callable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from datetime import datetime
 from pathlib import Path
@@ -32,7 +32,7 @@ from .proxy import check_proxy
 from .responses import one_line
 from .tls import client_context, not_after
 
-_PLUGIN_SECONDS: Final = 60.0
+PLUGIN_SECONDS: Final = 60.0
 """Time limit of an exec plugin or an identity provider: some plugins prompt a person."""
 _NEEDS_ESCAPE: Final = re.compile(rb"[^0-9A-Za-z!#$&'*+.^_`|~-]")
 """Bytes that a header's name cannot hold (RFC 9110, 5.6.2), and the escape character itself."""
@@ -46,6 +46,9 @@ _SHORTEST_SECRET: Final = 6
 _MALFORMED: Final = (LookupError, TypeError, AttributeError, AssertionError, ValueError, OSError)
 """Exceptions for a plugin's section or answer of an unexpected shape."""
 
+Login = Callable[[KubeconfigContext, Access, datetime, Offload], Awaitable[Access]]
+"""Adds TLS and the credentials of a context's user to an access."""
+
 
 async def load_kubeconfig(
     now: datetime,
@@ -54,6 +57,7 @@ async def load_kubeconfig(
     context: str | None = None,
     must_exist: bool = False,
     offload: Offload | None = None,
+    login: Login | None = None,
 ) -> Access:
     """Read kubeconfig files and run the plugin that they name. Cancelling kills a running plugin.
 
@@ -61,20 +65,20 @@ async def load_kubeconfig(
         ``must_exist``.
     :param context: the context to use; None for the current one.
     :param offload: reads and writes the files; by default in a thread of its own.
+    :param login: by default as kubectl logs in.
     :raises ConfigError: in one line, which file and field cannot be used, and why.
     """
     offload = offload or DedicatedOffload()
     present = await offload.run(_present, paths, must_exist)
     selected = await offload.run(select_context, present, context)
     try:
-        access, user = await offload.run(_read, selected, present)
-        issued = await _issue(selected, access.server, user, now, offload)
-        return await offload.run(authenticated, access, selected.cluster, user, issued, now)
+        access = await offload.run(_read, selected, present)
+        return await (login or _log_in)(selected, access, now, offload)
     except ConfigError as error:
         raise ConfigError(f"{selected.source}: {_redacted(str(error), selected)}") from error
     except TimeoutError as error:
         raise ConfigError(
-            f"{selected.source}: the plugin or identity provider did not answer in {_PLUGIN_SECONDS:.0f} s"
+            f"{selected.source}: the plugin or identity provider did not answer in {PLUGIN_SECONDS:.0f} s"
         ) from error
     except MemoryError:
         raise ConfigError(f"{selected.source}: its token file or a certificate {OUT_OF_MEMORY}") from None
@@ -103,15 +107,15 @@ class _Issued:
     expires: datetime | None = None
 
 
-def _read(selected: KubeconfigContext, present: Sequence[Path]) -> tuple[Access, dict[str, Any]]:
-    """Check the context; returns an access without TLS and the user's credentials, and the user to take them from."""
+def _read(selected: KubeconfigContext, present: Sequence[Path]) -> Access:
+    """Check the context; returns an access without TLS and the user's credentials."""
     server, basic = _server(selected)
     _check_certificates(selected)
     proxy = selected.cluster.get("proxy-url", "")
     if proxy:
         check_proxy(proxy, "proxy-url")
     files = (*present, *_files(selected))
-    access = Access(
+    return Access(
         server=server,
         authorization=basic,
         tls_server_name=selected.cluster.get("tls-server-name", ""),
@@ -125,8 +129,13 @@ def _read(selected: KubeconfigContext, present: Sequence[Path]) -> tuple[Access,
         anonymous=not basic,
         disable_compression=selected.cluster.get("disable-compression") is True,
     )
+
+
+async def _log_in(selected: KubeconfigContext, access: Access, now: datetime, offload: Offload) -> Access:
     # As kubectl: without TLS no credentials are sent, and no plugin is run.
-    return access, _credentials(selected.user) if server.startswith("https:") else {}
+    user = await offload.run(_credentials, selected.user) if access.server.startswith("https:") else {}
+    issued = await _issue(selected, access.server, user, now, offload)
+    return await offload.run(authenticated, access, selected.cluster, user, issued, now)
 
 
 async def _issue(
@@ -135,7 +144,7 @@ async def _issue(
     # Most users have neither, and anyio's first time limit loads its whole backend.
     if not user.get("auth-provider") and "exec" not in user:
         return None
-    with anyio.fail_after(_PLUGIN_SECONDS):
+    with anyio.fail_after(PLUGIN_SECONDS):
         if user.get("auth-provider"):
             return _Issued(await id_token(selected, now, offload))
         status = await run_plugin(user["exec"], {**selected.cluster, "server": server}, offload)

@@ -22,6 +22,7 @@ from fivespot.runtime.cache.cache import namespace_names
 from fivespot.runtime.cancellation import run_unless
 from fivespot.runtime.client import WATCH_LIMITS, Client, Connection, Limits, Transport, connect
 from fivespot.runtime.client.batch_loop import BatchLoop
+from fivespot.runtime.client.connection import ApiClientFactory, ClientChoice, ClientName
 from fivespot.runtime.client.dry_run import DryRunTransport
 from fivespot.runtime.clock import Clock, Offload, Random, SystemClock, ThreadOffload, system_random
 from fivespot.runtime.errors import ConfigError, StopError
@@ -143,6 +144,7 @@ async def open_manager(
     namespaces: Sequence[str] | None = None,
     settings: ManagerSettings | None = None,
     tracer: Tracer | None = None,
+    client: ClientChoice = "fivespot",
 ) -> AsyncIterator[Manager]:
     """A manager with a connection of its own, which is closed on exit::
 
@@ -159,12 +161,15 @@ async def open_manager(
     :param namespaces: the namespaces to work in; None for all.
     :param tracer: gets a span for every run, request and watch; None: as the environment's ``OTEL_*`` variables say
         (:func:`~fivespot.runtime.telemetry.tracer_from`).
+    :param client: what sends the requests; see :func:`~fivespot.runtime.client.connect`.
     :raises ConfigError: in one line, which file or credential cannot be used and why.
     """
     controllers = ControllerSettings(namespaces=namespace_names(namespaces), instance=socket.gethostname())
     await install_executor_unless_chosen()
     clock, rng = SystemClock(), system_random()
-    connection = await connect(kubeconfig=kubeconfig, context=context, user_agent=name, clock=clock, rng=rng)
+    connection = await connect(
+        kubeconfig=kubeconfig, context=context, user_agent=name, clock=clock, rng=rng, client=client
+    )
     try:
         yield assemble(
             connection,
@@ -192,6 +197,7 @@ def run(
     verbosity: int = 0,
     tracer: Tracer | None = None,
     event_loop: EventLoop = "asyncio",
+    client: ClientName | ApiClientFactory = "fivespot",
 ) -> None:
     """The main function of a program: run a manager until SIGTERM or SIGINT, and stop it in order.
 
@@ -202,6 +208,7 @@ def run(
     :param log_format: ``json``, or ``text`` for people.
     :param verbosity: 1 and more for debugging.
     :param event_loop: see :func:`loop_factory`.
+    :param client: an ``ApiClient`` needs the running event loop, so pass a function that makes yours.
     :raises SystemExit: with code 2 and one line on standard error where a file or credential cannot be used, or a
         port is taken.
     :raises Exception: what ended something that had to run on; everything else is stopped first.
@@ -218,7 +225,13 @@ def run(
         stop = asyncio.Event()
         stop_on_signals(stop)
         opening = open_manager(
-            name, kubeconfig=kubeconfig, context=context, namespaces=namespaces, settings=settings, tracer=tracer
+            name,
+            kubeconfig=kubeconfig,
+            context=context,
+            namespaces=namespaces,
+            settings=settings,
+            tracer=tracer,
+            client=client,
         )
         async with AsyncExitStack() as stack:
             manager = await unless_stopped(stop, stack.enter_async_context(opening))

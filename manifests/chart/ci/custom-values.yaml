@@ -43,6 +43,7 @@ priorityClassName: platform-critical
 nodeSelector: {kubernetes.io/os: linux}
 tolerations: [{key: node-role.kubernetes.io/control-plane, effect: NoSchedule}]
 podLabels: {team: platform}
+client: kubernetes-asyncio
 extraArgs: [--verbose]
 ui:
   enabled: true

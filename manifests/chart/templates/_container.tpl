@@ -5,6 +5,9 @@
 {{- $fleet := $values.fleet | default dict -}}
 - manager
 - --enable-leader-election
+{{- if ne ($values.client | default "fivespot") "fivespot" }}
+- --client={{ $values.client }}
+{{- end }}
 {{- if ne $manager.lease "5spot-leader" }}
 - --lease-name={{ $manager.lease }}
 {{- end }}

@@ -67,6 +67,17 @@ def test_elsewhere_it_does_what_flags_say_and_they_go_before_variables(started) 
     assert election.key == Key("bells", "bells-leader")
 
 
+def test_a_flag_or_a_variable_selects_the_client(started) -> None:
+    runs = [started(), started("--client=kubernetes-asyncio"), started(FIVESPOT_CLIENT="kubernetes-asyncio")]
+    assert [options["client"] for options in runs] == ["fivespot", "kubernetes-asyncio", "kubernetes-asyncio"]
+
+
+def test_a_program_with_a_client_of_its_own_refuses_another(capsys) -> None:
+    with pytest.raises(SystemExit, match="2"):
+        Operator("bells").main(["--client=fivespot"], client=nothing)
+    assert "--client" in capsys.readouterr().err
+
+
 def test_a_flag_that_cannot_be_used_is_named(started, capsys) -> None:
     with pytest.raises(SystemExit, match="2"):
         started("--metrics-port=http")

@@ -1,4 +1,4 @@
-"""The HTTP transport against servers that misbehave, byte by byte."""
+"""The contract of a transport: both are held to it, against servers that misbehave, byte by byte."""
 
 from __future__ import annotations
 
@@ -6,14 +6,18 @@ import asyncio
 import json
 import socket
 import time
+import zlib
 from collections.abc import AsyncIterator, Callable
-from contextlib import asynccontextmanager
+from contextlib import asynccontextmanager, suppress
+from dataclasses import replace
 from datetime import datetime
 
 import pytest
+from kubernetes_asyncio.client import ApiClient, Configuration
 
-from fivespot.runtime.client import Client, HttpTransport, Limits, Request, Watch, WatchEnd, WatchEnded
-from fivespot.runtime.client.auth import Access, Credentials
+from fivespot.runtime.client import Client, HttpTransport, Limits, Request, Transport, Watch, WatchEnd, WatchEnded
+from fivespot.runtime.client.api_client_transport import ApiClientTransport
+from fivespot.runtime.client.auth import Access, Credentials, Load
 from fivespot.runtime.client.pool import keepalive_socket
 from fivespot.runtime.clock import InlineOffload
 from fivespot.runtime.errors import (
@@ -22,39 +26,77 @@ from fivespot.runtime.errors import (
     ConnectDeadlineError,
     ConnectError,
     DeadlineError,
+    NotLeaderError,
     NotServedError,
+    ProtocolError,
     ThrottledError,
     TransportError,
 )
 from fivespot.runtime.objects import Key, Resource
 from support.faulty_servers import Exchange, FixedRandom, ManualClock, Responder, WireServer, serving, status_body
-from unit.runtime.client.connections import LIMITS, Tokens
+from unit.runtime.client.connections import LIMITS, OK, Tokens
+from unit.runtime.client.permits import Permit, ok, write
 
 PODS = Resource("", "v1", "pods", "Pod")
 EVENT = b'{"type":"ADDED","object":{"metadata":{"name":"%s"}}}\n'
 
 
-@asynccontextmanager
-async def connected(respond: Responder, *tokens: str) -> AsyncIterator[tuple[HttpTransport, WireServer, Tokens]]:
-    async with serving(respond) as wire:
-        load = Tokens(wire.url, *(tokens or ("",)))
-        credentials = Credentials(load, clock=ManualClock(), offload=InlineOffload())
-        transport = HttpTransport(credentials, user_agent="tests/1.0")
-        try:
-            yield transport, wire, load
-        finally:
-            await transport.close()
+def own_transport(load: Load, *, compress: bool = False) -> Transport:
+    credentials = Credentials(load, clock=ManualClock(), offload=InlineOffload())
+    return HttpTransport(credentials, user_agent="tests/1.0", compress=compress)
+
+
+def library_transport(load: Load, *, compress: bool = False) -> Transport:
+    async def with_client(now: datetime) -> Access:
+        access = await load(now)
+        configuration = Configuration(
+            access.server, {"BearerToken": access.authorization} if access.authorization else {}
+        )
+        configuration.connection_pool_maxsize, configuration.trust_env = 0, False
+        api = ApiClient(configuration)
+        api.user_agent = "tests/1.0"
+        return replace(access, api_client=api)
+
+    return ApiClientTransport(with_client, clock=ManualClock(), offload=InlineOffload(), compress=compress)
+
+
+TRANSPORTS = {"fivespot": own_transport, "kubernetes-asyncio": library_transport}
+
+
+@pytest.fixture(params=TRANSPORTS)
+def client_name(request):
+    return request.param
+
+
+@pytest.fixture
+def transport_on(client_name):
+    return TRANSPORTS[client_name]
+
+
+@pytest.fixture
+def connected(transport_on):
+    @asynccontextmanager
+    async def connect(respond: Responder, *tokens: str) -> AsyncIterator[tuple[Transport, WireServer, Tokens]]:
+        async with serving(respond) as wire:
+            load = Tokens(wire.url, *(tokens or ("",)))
+            transport = transport_on(load)
+            try:
+                yield transport, wire, load
+            finally:
+                await transport.close()
+
+    return connect
 
 
 def request(method: str = "GET", *, limits: Limits = LIMITS, body: bytes | None = None) -> Request:
     return Request(method, "/api/v1/pods", limits, {"a": "b c", "d": "é/="}, {"Accept": "application/json"}, body)
 
 
-def client_on(transport: HttpTransport) -> Client:
+def client_on(transport: Transport) -> Client:
     return Client(transport, clock=ManualClock(), rng=FixedRandom())
 
 
-async def open_watch(transport: HttpTransport, idle: float = 5) -> Watch:
+async def open_watch(transport: Transport, idle: float = 5) -> Watch:
     client = Client(transport, clock=ManualClock(), rng=FixedRandom(), watch_limits=Limits(5, idle, None))
     return await client.watch(PODS, version="1", server_timeout=60)
 
@@ -70,33 +112,32 @@ async def end_of(watch: Watch) -> WatchEnded:
 # -- what goes out ---------------------------------------------------------------------------------------------------
 
 
-async def test_requests_say_who_asks_and_reuse_their_connection() -> None:
+async def test_requests_say_who_asks_and_reuse_their_connection(connected, client_name: str) -> None:
     async def respond(exchange: Exchange) -> None:
         await exchange.answer(200, b"{}", X_One="1")
 
     async with connected(respond, "secret") as (transport, wire, _):
         for _ in range(5):
-            response = await transport.request(request("PUT", body=b"{1}"))
+            response = await transport.request(request("PUT", body=b"[1]"))
         assert (response.status, response.body, response.headers["x-one"]) == (200, b"{}", "1")
         assert wire.connections == 1
     seen = wire.seen[0]
-    assert (seen.method, seen.body) == ("PUT", b"{1}")
-    assert seen.target == "/api/v1/pods?a=b+c&d=%C3%A9%2F%3D"
+    assert (seen.method, seen.body) == ("PUT", b"[1]")
+    slash = "%2F" if client_name == "fivespot" else "/"
+    assert seen.target == f"/api/v1/pods?a=b+c&d=%C3%A9{slash}%3D"
     assert seen.headers["authorization"] == "Bearer secret"
     assert seen.headers["user-agent"] == "tests/1.0"
     assert seen.headers["accept-encoding"] == "identity"
     assert "cookie" not in seen.headers
 
 
-async def test_a_path_of_the_server_stays_in_front() -> None:
+async def test_a_path_of_the_server_stays_in_front(transport_on) -> None:
     async def respond(exchange: Exchange) -> None:
         await exchange.answer(200, b"{}")
 
     async with serving(respond) as wire:
         load = Tokens(f"{wire.url}/k8s/clusters/c-1", "")
-        transport = HttpTransport(
-            Credentials(load, clock=ManualClock(), offload=InlineOffload()), user_agent="x", compress=True
-        )
+        transport = transport_on(load, compress=True)
         await transport.request(Request("GET", "/api/v1/namespaces/a%2Fb/pods", LIMITS))
         await transport.close()
     assert wire.seen[0].target == "/k8s/clusters/c-1/api/v1/namespaces/a%2Fb/pods"
@@ -104,16 +145,34 @@ async def test_a_path_of_the_server_stays_in_front() -> None:
     assert "authorization" not in wire.seen[0].headers
 
 
-async def test_a_redirect_is_not_followed() -> None:
+async def test_a_redirect_is_a_failure_and_takes_no_token_elsewhere(connected, client_name: str) -> None:
     async def respond(exchange: Exchange) -> None:
-        await exchange.answer(302, Location="http://elsewhere.invalid/")
+        await exchange.answer(302, Location=elsewhere.url)
 
-    async with connected(respond, "secret") as (transport, wire, _):
-        assert (await transport.request(request())).status == 302
+    async with serving(ok) as elsewhere, connected(respond, "secret") as (transport, wire, _):
+        assert (await transport.request(request("POST", body=b"{}"))).status == 302
         assert len(wire.seen) == 1
+    followed = [exchange.headers.get("authorization") for exchange in elsewhere.seen]
+    assert followed == ([] if client_name == "fivespot" else [None])
 
 
-async def test_repeated_headers_are_joined() -> None:
+@pytest.mark.parametrize("body", ['{"data":{"a":"\N{ROCKET}"}}'.encode(), b"data: {a: b}"])
+async def test_the_body_of_an_apply_arrives_as_it_is(connected, body: bytes) -> None:
+    async with connected(ok) as (transport, wire, _):
+        headers = {"content-type": "application/apply-patch+yaml"}
+        await transport.request(Request("PATCH", "/x", LIMITS, headers=headers, body=body))
+    assert wire.seen[0].body == body
+
+
+async def test_a_name_of_dots_addresses_no_other_object(connected) -> None:
+    path = "/api/v1/namespaces/a/pods/.."
+    async with connected(ok) as (transport, wire, _):
+        with suppress(ConnectError):
+            await transport.request(Request("DELETE", path, LIMITS))
+    assert {exchange.target for exchange in wire.seen} <= {path}
+
+
+async def test_repeated_headers_are_joined(connected) -> None:
     async def respond(exchange: Exchange) -> None:
         await exchange.send(b'HTTP/1.1 200 OK\r\nWarning: 299 - "a"\r\nwarning: 299 - "b"\r\nContent-Length: 0\r\n\r\n')
 
@@ -124,31 +183,27 @@ async def test_repeated_headers_are_joined() -> None:
 # -- no answer -------------------------------------------------------------------------------------------------------
 
 
-async def test_a_port_where_nobody_listens_is_a_connect_error_of_one_line() -> None:
+async def test_a_port_where_nobody_listens_is_a_connect_error_of_one_line(transport_on) -> None:
     async def respond(exchange: Exchange) -> None:
         raise AssertionError
 
     async with serving(respond) as wire:
         url = wire.url
-    transport = HttpTransport(
-        Credentials(Tokens(url, ""), clock=ManualClock(), offload=InlineOffload()), user_agent="x"
-    )
+    transport = transport_on(Tokens(url, ""))
     with pytest.raises(ConnectError, match=rf"^cannot reach {url}: .*[Cc]onne") as caught:
         await transport.request(request())
     assert "\n" not in str(caught.value)
     await transport.close()
 
 
-async def test_a_name_that_does_not_resolve_is_a_connect_error() -> None:
-    transport = HttpTransport(
-        Credentials(Tokens("http://fivespot.invalid", ""), clock=ManualClock(), offload=InlineOffload()), user_agent="x"
-    )
+async def test_a_name_that_does_not_resolve_is_a_connect_error(transport_on) -> None:
+    transport = transport_on(Tokens("http://fivespot.invalid", ""))
     with pytest.raises(ConnectError, match=r"^cannot reach http://fivespot.invalid: "):
         await transport.request(request())
     await transport.close()
 
 
-async def test_silence_after_the_request_ends_at_the_read_limit() -> None:
+async def test_silence_after_the_request_ends_at_the_read_limit(connected) -> None:
     async with connected(lambda exchange: exchange.silence()) as (transport, _, _):
         with pytest.raises(DeadlineError) as caught:
             await transport.request(request(limits=Limits(5, 0.05, 10)))
@@ -157,7 +212,7 @@ async def test_silence_after_the_request_ends_at_the_read_limit() -> None:
             await transport.stream(request(limits=Limits(5, 0.05, None)))
 
 
-async def test_a_slow_drip_ends_at_the_total_limit() -> None:
+async def test_a_slow_drip_ends_at_the_total_limit(connected) -> None:
     async def respond(exchange: Exchange) -> None:
         await exchange.send(b"HTTP/1.1 200 OK\r\nContent-Length: 100000\r\n\r\n")
         while True:
@@ -169,20 +224,18 @@ async def test_a_slow_drip_ends_at_the_total_limit() -> None:
             await transport.request(request(limits=Limits(5, 5, 0.1)))
 
 
-async def test_a_handshake_that_never_ends_is_a_connect_deadline() -> None:
+async def test_a_handshake_that_never_ends_is_a_connect_deadline(transport_on) -> None:
     async with serving(lambda exchange: exchange.answer(200)) as wire:
         # It waits for the end of HTTP headers, which a TLS greeting does not have.
         url = wire.url.replace("http:", "https:")
-        transport = HttpTransport(
-            Credentials(Tokens(url, ""), clock=ManualClock(), offload=InlineOffload()), user_agent="x"
-        )
+        transport = transport_on(Tokens(url, ""))
         with pytest.raises(ConnectDeadlineError):
             await transport.request(request(limits=Limits(0.05, 5, 10)))
         await transport.close()
 
 
 @pytest.mark.parametrize("how", [Exchange.cut, Exchange.hang_up])
-async def test_a_post_whose_connection_breaks_arrives_once(how: Callable[[Exchange], object]) -> None:
+async def test_a_post_whose_connection_breaks_arrives_once(connected, how: Callable[[Exchange], object]) -> None:
     async def respond(exchange: Exchange) -> None:
         await how(exchange)  # type: ignore[misc]
 
@@ -193,7 +246,7 @@ async def test_a_post_whose_connection_breaks_arrives_once(how: Callable[[Exchan
         assert len(wire.seen) == 1
 
 
-async def test_a_get_whose_connection_breaks_is_sent_again() -> None:
+async def test_a_get_whose_connection_breaks_is_sent_again(connected) -> None:
     async def respond(exchange: Exchange) -> None:
         if exchange.connection <= 2:
             await exchange.cut()
@@ -205,7 +258,7 @@ async def test_a_get_whose_connection_breaks_is_sent_again() -> None:
         assert obj.key == ("b", "a")
 
 
-async def test_an_answer_cut_in_the_middle_is_a_broken_stream() -> None:
+async def test_an_answer_cut_in_the_middle_is_a_broken_stream(connected) -> None:
     async def respond(exchange: Exchange) -> None:
         await exchange.send(b"HTTP/1.1 200 OK\r\nContent-Length: 100\r\n\r\n{")
         await exchange.hang_up()
@@ -215,7 +268,7 @@ async def test_an_answer_cut_in_the_middle_is_a_broken_stream() -> None:
             await transport.request(request())
 
 
-async def test_what_is_not_http_is_a_transport_error() -> None:
+async def test_what_is_not_http_is_a_transport_error(connected) -> None:
     async def respond(exchange: Exchange) -> None:
         await exchange.send(b"SSH-2.0-x\r\n\r\n")
         await exchange.hang_up()
@@ -225,7 +278,7 @@ async def test_what_is_not_http_is_a_transport_error() -> None:
             await transport.request(request())
 
 
-async def test_a_closed_transport_says_so() -> None:
+async def test_a_closed_transport_says_so(connected) -> None:
     async with connected(lambda exchange: exchange.answer(200)) as (transport, _, _):
         await transport.request(request())
         await transport.close()
@@ -237,7 +290,7 @@ async def test_a_closed_transport_says_so() -> None:
 # -- failing answers -------------------------------------------------------------------------------------------------
 
 
-async def test_a_throttling_proxy_that_speaks_text_is_understood() -> None:
+async def test_a_throttling_proxy_that_speaks_text_is_understood(connected) -> None:
     async def respond(exchange: Exchange) -> None:
         await exchange.answer(429, b"slow\ndown", content_type="text/plain", Retry_After="120")
 
@@ -248,7 +301,7 @@ async def test_a_throttling_proxy_that_speaks_text_is_understood() -> None:
         assert len(wire.seen) == 1
 
 
-async def test_an_unserved_path_answers_text() -> None:
+async def test_an_unserved_path_answers_text(connected) -> None:
     async def respond(exchange: Exchange) -> None:
         await exchange.answer(404, b"404 page not found\n", content_type="text/plain; charset=utf-8")
 
@@ -261,7 +314,7 @@ async def test_an_unserved_path_answers_text() -> None:
 # -- credentials -----------------------------------------------------------------------------------------------------
 
 
-async def test_a_401_loads_the_credentials_anew_and_sends_once_more() -> None:
+async def test_a_401_loads_the_credentials_anew_and_sends_once_more(connected) -> None:
     async def respond(exchange: Exchange) -> None:
         await exchange.answer(200 if exchange.headers["authorization"] == "Bearer new" else 401, b"{}")
 
@@ -271,7 +324,7 @@ async def test_a_401_loads_the_credentials_anew_and_sends_once_more() -> None:
         assert load.loads == 2
 
 
-async def test_a_hundred_401s_at_once_cost_one_load() -> None:
+async def test_a_hundred_401s_at_once_cost_one_load(connected) -> None:
     """One refresh for many refused requests."""
 
     async def respond(exchange: Exchange) -> None:
@@ -283,7 +336,7 @@ async def test_a_hundred_401s_at_once_cost_one_load() -> None:
         assert load.loads == 2
 
 
-async def test_a_401_that_nothing_can_change_is_handed_on() -> None:
+async def test_a_401_that_nothing_can_change_is_handed_on(connected) -> None:
     async with connected(lambda exchange: exchange.answer(401, b"{}"), "same") as (transport, wire, load):
         assert (await transport.request(request())).status == 401
         assert (await transport.request(request())).status == 401
@@ -291,7 +344,7 @@ async def test_a_401_that_nothing_can_change_is_handed_on() -> None:
         assert load.loads == 2
 
 
-async def test_a_watch_refused_with_401_is_opened_again() -> None:
+async def test_a_watch_refused_with_401_is_opened_again(connected) -> None:
     async def respond(exchange: Exchange) -> None:
         if exchange.headers["authorization"] != "Bearer new":
             await exchange.answer(401, b"{}")
@@ -307,6 +360,7 @@ async def test_a_watch_refused_with_401_is_opened_again() -> None:
 
 
 async def test_a_refused_watch_is_closed_when_it_is_cancelled_while_credentials_load(
+    connected,
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
     loading, closed = asyncio.Event(), asyncio.Event()
@@ -331,11 +385,64 @@ async def test_a_refused_watch_is_closed_when_it_is_cancelled_while_credentials_
         await asyncio.wait_for(closed.wait(), 5)
 
 
-async def test_credentials_that_cannot_be_loaded_are_a_connect_error() -> None:
+async def test_new_credentials_leave_live_watches_alone_and_open_the_next_ones(transport_on) -> None:
+    """A new login must not close the sessions of running watches."""
+    event = b'{"type":"ADDED","object":{"metadata":{"name":"%s","uid":"u","resourceVersion":"2"}}}\n'
+    valid = "Bearer old"
+    go_on, end = asyncio.Event(), asyncio.Event()
+    refused = 0
+
+    async def respond(exchange: Exchange) -> None:
+        nonlocal refused
+        if exchange.headers["authorization"] != valid:
+            refused += 1
+            await exchange.answer(401, b"{}")
+        elif "watch" not in exchange.target:
+            await exchange.answer(200, b"{}")
+        else:
+            await exchange.start_chunks()
+            await exchange.chunk(event % b"first")
+            await go_on.wait()
+            await exchange.chunk(event % b"second")
+            await end.wait()
+            await exchange.chunk(b"")
+
+    async with serving(respond) as wire:
+        load = Tokens(wire.url, "old", "new")
+        transport = transport_on(load)
+        client = Client(transport, clock=ManualClock(), rng=FixedRandom(), watch_limits=Limits(5, 30, None))
+
+        async def opened() -> Watch:
+            watch = await client.watch(PODS, version="1", server_timeout=60)
+            assert (await watch.next()).head().name == "first"
+            return watch
+
+        async with asyncio.timeout(30):
+            watches = await asyncio.gather(*(opened() for _ in range(20)))
+            valid = "Bearer new"
+            answers = await asyncio.gather(
+                *(transport.request(Request("GET", "/api/v1/pods", LIMITS)) for _ in range(20))
+            )
+            assert {answer.status for answer in answers} == {200}
+            assert load.loads == 2
+            go_on.set()
+            for watch in watches:
+                assert (await watch.next()).head().name == "second"
+            before = refused
+            for watch in await asyncio.gather(*(opened() for _ in range(20))):
+                await watch.close()
+            assert refused == before, "the new token is known"
+            end.set()
+            for watch in watches:
+                await watch.close()
+            await transport.close()
+
+
+async def test_credentials_that_cannot_be_loaded_are_a_connect_error(transport_on) -> None:
     async def load(now: datetime) -> Access:
         raise ConfigError("token: empty")
 
-    transport = HttpTransport(Credentials(load, clock=ManualClock(), offload=InlineOffload()), user_agent="x")
+    transport = transport_on(load)
     with pytest.raises(ConnectError, match="token: empty"):
         await transport.request(request())
     await transport.close()
@@ -344,7 +451,7 @@ async def test_credentials_that_cannot_be_loaded_are_a_connect_error() -> None:
 # -- streams ---------------------------------------------------------------------------------------------------------
 
 
-async def test_lines_do_not_depend_on_the_chunks_they_come_in() -> None:
+async def test_lines_do_not_depend_on_the_chunks_they_come_in(connected) -> None:
     async def respond(exchange: Exchange) -> None:
         await exchange.start_chunks()
         lines = (EVENT % b"a") + (EVENT % "ü".encode()) + (EVENT % b"c")
@@ -361,7 +468,9 @@ async def test_lines_do_not_depend_on_the_chunks_they_come_in() -> None:
 
 @pytest.mark.parametrize("cut", [Exchange.cut, Exchange.hang_up])
 @pytest.mark.parametrize("tail", [b'{"type":"ADD', '{"type":"ADDED","object":{"metadata":{"name":"ü'.encode()[:-1]])
-async def test_a_line_that_is_cut_is_never_taken_for_whole(cut: Callable[[Exchange], object], tail: bytes) -> None:
+async def test_a_line_that_is_cut_is_never_taken_for_whole(
+    connected, cut: Callable[[Exchange], object], tail: bytes
+) -> None:
     """The stream breaks in a line, or in a UTF-8 sequence of it."""
     sent = asyncio.Event()
 
@@ -378,7 +487,7 @@ async def test_a_line_that_is_cut_is_never_taken_for_whole(cut: Callable[[Exchan
         assert (await end_of(watch)).reason is WatchEnd.BROKEN
 
 
-async def test_a_proper_end_in_the_middle_of_a_line_is_broken_too() -> None:
+async def test_a_proper_end_in_the_middle_of_a_line_is_broken_too(connected) -> None:
     async def respond(exchange: Exchange) -> None:
         await exchange.start_chunks()
         await exchange.chunk(b'{"type":"ADDED","object":{}}')
@@ -388,7 +497,7 @@ async def test_a_proper_end_in_the_middle_of_a_line_is_broken_too() -> None:
         assert (await end_of(await open_watch(transport))).reason is WatchEnd.BROKEN
 
 
-async def test_a_line_of_six_megabytes_passes_in_linear_time() -> None:
+async def test_a_line_of_six_megabytes_passes_in_linear_time(connected) -> None:
     big = b'{"type":"ADDED","object":{"metadata":{"name":"' + b"x" * 6_000_000 + b'"}}}\n'
 
     async def respond(exchange: Exchange) -> None:
@@ -408,7 +517,7 @@ async def test_a_line_of_six_megabytes_passes_in_linear_time() -> None:
         assert time.process_time() - started < 2
 
 
-async def test_a_half_open_watch_ends_at_its_idle_limit() -> None:
+async def test_a_half_open_watch_ends_at_its_idle_limit(connected) -> None:
     """The connection is dead and nobody says so."""
 
     async def respond(exchange: Exchange) -> None:
@@ -422,7 +531,7 @@ async def test_a_half_open_watch_ends_at_its_idle_limit() -> None:
         assert (await end_of(watch)).reason is WatchEnd.IDLE
 
 
-async def test_a_watch_outlives_its_idle_limit_while_something_comes() -> None:
+async def test_a_watch_outlives_its_idle_limit_while_something_comes(connected) -> None:
     """No limit on the whole of a watch."""
 
     async def respond(exchange: Exchange) -> None:
@@ -443,7 +552,7 @@ EXPIRED = json.dumps(status_body(410, "Expired", "too old")).encode()
 
 
 @pytest.mark.parametrize("shape", ["event", "http", "http text", "lone status", "lone status, no newline"])
-async def test_every_shape_of_a_410_means_expired(shape: str) -> None:
+async def test_every_shape_of_a_410_means_expired(connected, shape: str) -> None:
     """As an event, as an HTTP status, as 200 with a JSON body that is no stream."""
 
     async def respond(exchange: Exchange) -> None:
@@ -461,7 +570,7 @@ async def test_every_shape_of_a_410_means_expired(shape: str) -> None:
             case _:
                 await exchange.answer(200, EXPIRED)
 
-    async def both(transport: HttpTransport) -> None:
+    async def both(transport: Transport) -> None:
         watch = await open_watch(transport)
         await watch.next()
 
@@ -473,7 +582,7 @@ async def test_every_shape_of_a_410_means_expired(shape: str) -> None:
         assert ended.value.error.status == 410
 
 
-async def test_closing_a_watch_closes_its_connection_and_wakes_its_reader() -> None:
+async def test_closing_a_watch_closes_its_connection_and_wakes_its_reader(connected) -> None:
     async def respond(exchange: Exchange) -> None:
         await exchange.start_chunks()
         await exchange.silence()
@@ -489,7 +598,7 @@ async def test_closing_a_watch_closes_its_connection_and_wakes_its_reader() -> N
         assert ended.reason in {WatchEnd.BROKEN, WatchEnd.CLEAN}
 
 
-async def test_the_rest_of_an_answer_is_bounded() -> None:
+async def test_the_rest_of_an_answer_is_bounded(connected) -> None:
     async def respond(exchange: Exchange) -> None:
         await exchange.answer(500, b"line\n" * 100_000)
 
@@ -500,7 +609,7 @@ async def test_the_rest_of_an_answer_is_bounded() -> None:
         await stream.close()
 
 
-async def test_all_requests_share_one_session_and_watches_do_not_starve_it() -> None:
+async def test_all_requests_share_one_session_and_watches_do_not_starve_it(connected) -> None:
     """A watch must not open a connection pool of its own."""
 
     async def respond(exchange: Exchange) -> None:
@@ -524,3 +633,98 @@ def test_the_kernel_looks_after_idle_connections() -> None:
         assert connection.getsockopt(socket.SOL_SOCKET, socket.SO_KEEPALIVE) == 1
         assert 0 < connection.getsockopt(socket.IPPROTO_TCP, socket.TCP_KEEPIDLE) <= 15
         assert 0 < connection.getsockopt(socket.IPPROTO_TCP, socket.TCP_USER_TIMEOUT) <= 15_000
+
+
+# -- sizes ------------------------------------------------------------------------------------------------------------
+
+
+SMALL = Limits(connect=5, read=5, total=10, size=100_000)
+
+
+@pytest.mark.parametrize("packed", [False, True], ids=["plain", "gzip"])
+async def test_an_answer_that_does_not_end_is_given_up_at_its_limit(connected, packed: bool) -> None:
+    sent = 0
+
+    async def respond(exchange: Exchange) -> None:
+        nonlocal sent
+        compress = zlib.compressobj(wbits=16 + zlib.MAX_WBITS)
+        encoding = b"Content-Encoding: gzip\r\n" if packed else b""
+        await exchange.send(OK + encoding + b"Transfer-Encoding: chunked\r\n\r\n")
+        while sent < 100 * SMALL.size:
+            block = b" " * 50_000
+            sent += len(block)
+            if packed:
+                block = compress.compress(block) + compress.flush(zlib.Z_SYNC_FLUSH)
+            await exchange.send(b"%x\r\n%b\r\n" % (len(block), block))
+            await asyncio.sleep(0)
+
+    async with connected(respond) as (transport, _, _):
+        with pytest.raises(TransportError, match="longer than 100000 bytes"):
+            await transport.request(Request("GET", "/x", SMALL))
+    assert sent < 100 * SMALL.size
+
+
+async def test_a_line_that_does_not_end_is_given_up_at_its_limit(connected) -> None:
+    async def respond(exchange: Exchange) -> None:
+        await exchange.send(OK + b"Transfer-Encoding: chunked\r\n\r\n")
+        for line in (b"a" * 90_000 + b"\n", b"b" * 90_000 + b"\n", b"c" * 200_000):
+            await exchange.send(b"%x\r\n%b\r\n" % (len(line), line))
+
+    async with connected(respond) as (transport, _, _):
+        stream = await transport.stream(Request("GET", "/x", SMALL))
+        assert [len(await stream.readline()) for _ in range(2)] == [90_000, 90_000]
+        with pytest.raises(ProtocolError, match="a line is longer than 100000 bytes"):
+            await stream.readline()
+        await stream.close()
+
+
+# -- cancellation and permits -----------------------------------------------------------------------------------------
+
+
+@pytest.mark.contract("B5.5")
+@pytest.mark.parametrize("sent", [b"", OK + b"Content-Length: 9\r\n\r\n{"], ids=["no answer", "half an answer"])
+@pytest.mark.parametrize(
+    ("cause", "error"), [("task", asyncio.CancelledError), ("permit", NotLeaderError), ("transport", TransportError)]
+)
+async def test_a_write_and_its_connection_end_with_its(connected, cause: str, error: type, sent: bytes) -> None:
+    arrived, closed, permit = asyncio.Event(), asyncio.Event(), Permit()
+
+    async def respond(exchange: Exchange) -> None:
+        if exchange.method == "GET":
+            return await exchange.answer(200)
+        await exchange.send(sent)
+        arrived.set()
+        try:
+            await exchange.reader.read()
+        finally:
+            closed.set()
+
+    async with connected(respond) as (transport, _, _), asyncio.timeout(60):
+        endless = Request("POST", "/x", Limits(3600, 3600, 3600), body=b"{}", permit=permit)
+        writing = asyncio.create_task(transport.request(endless))
+        await arrived.wait()
+        await transport.request(request())  # Meanwhile the writer reads what has been sent.
+        if cause == "transport":
+            await transport.close()
+        else:
+            {"task": writing.cancel, "permit": permit.end}[cause]()
+        await asyncio.wait({writing})
+        with pytest.raises(error):
+            writing.result()
+        await closed.wait()
+
+
+@pytest.mark.contract("B5.5")
+async def test_no_write_begins_after_its_permit_has_run_out_not_even_with_new_credentials(connected) -> None:
+    permit = Permit()
+
+    async def respond(exchange: Exchange) -> None:
+        permit.left = 0
+        await exchange.answer(200 if exchange.headers["authorization"] == "Bearer new" else 401, b"{}")
+
+    async with connected(respond, "old", "new") as (transport, wire, _):
+        for _ in range(2):
+            with pytest.raises(NotLeaderError):
+                await transport.request(write(permit))
+        assert (await transport.request(write(Permit()))).status == 200
+        assert len(wire.seen) == 2

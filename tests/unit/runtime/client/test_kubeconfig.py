@@ -14,7 +14,6 @@ import tempfile
 import threading
 from collections.abc import AsyncIterator, Callable, Iterator
 from contextlib import asynccontextmanager, contextmanager
-from dataclasses import dataclass, field
 from datetime import UTC, datetime, timedelta
 from pathlib import Path
 from typing import Any
@@ -39,6 +38,7 @@ from harness.wait import eventually_async
 from support.busy_machine import HANG_SECONDS
 from support.faulty_servers import Exchange, FixedRandom, WireServer, serving
 from support.kubeconfigs import piped
+from unit.runtime.client.logins import CA, Pki, accept, config, jwt, plugin, write
 
 NOW = datetime(2026, 1, 5, 12, tzinfo=UTC)
 ENVIRONMENT = (
@@ -59,62 +59,9 @@ def clean_environment(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> None:
     monkeypatch.setenv("HOME", str(tmp_path / "home"))
 
 
-@dataclass
-class Pki:
-    """A CA with the files that kubeconfigs name, in one folder."""
-
-    folder: Path
-    ca: trustme.CA = field(default_factory=trustme.CA)
-
-    def __post_init__(self) -> None:
-        self.ca.cert_pem.write_to_path(self.folder / "ca.crt")
-
-    @property
-    def ca_data(self) -> str:
-        return base64.b64encode((self.folder / "ca.crt").read_bytes()).decode()
-
-    def server(self, *names: str, client: ssl.VerifyMode = ssl.CERT_OPTIONAL) -> ssl.SSLContext:
-        context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
-        self.ca.issue_cert(*(names or ("127.0.0.1",))).configure_cert(context)
-        self.ca.configure_trust(context)
-        context.verify_mode = client
-        return context
-
-    def client(self, name: str, not_after: datetime | None = None) -> tuple[str, str]:
-        """PEM texts of a certificate and its key."""
-        issued = self.ca.issue_cert("person.invalid", common_name=name, not_after=not_after)
-        chain = b"".join(blob.bytes() for blob in issued.cert_chain_pems).decode()
-        return chain, issued.private_key_pem.bytes().decode()
-
-
 @pytest.fixture
 def pki(tmp_path: Path) -> Pki:
     return Pki(tmp_path)
-
-
-async def accept(exchange: Exchange) -> None:
-    await exchange.answer(200, b'{"gitVersion":"v1"}')
-
-
-def config(server: str, user: dict[str, Any] | None = None, **cluster: Any) -> dict[str, Any]:
-    return {
-        "apiVersion": "v1",
-        "kind": "Config",
-        "current-context": "here",
-        "contexts": [{"name": "here", "context": {"cluster": "c", "user": "u", "namespace": "team"}}],
-        "clusters": [{"name": "c", "cluster": {"server": server, **cluster}}],
-        "users": [{"name": "u", "user": user or {}}],
-    }
-
-
-CA: dict[str, Any] = {"certificate-authority": "ca.crt"}
-"""The cluster's part for a server of the fixture ``pki``, for a file beside it."""
-
-
-def write(path: Path, content: Any) -> Path:
-    path.parent.mkdir(parents=True, exist_ok=True)
-    path.write_text(content if isinstance(content, str) else yaml.safe_dump(content))
-    return path
 
 
 def load_kubeconfig(now: datetime, **where: Any):
@@ -139,36 +86,6 @@ async def asked(wire: WireServer, path: Path | None = None) -> AsyncIterator[Exc
     async with connection:
         assert "v1" in await connection.check()
         yield wire.seen[-1]
-
-
-def jwt(ends: datetime) -> str:
-    def part(value: Any) -> str:
-        return base64.urlsafe_b64encode(json.dumps(value).encode()).decode().rstrip("=")
-
-    return f"{part({'alg': 'none'})}.{part({'exp': int(ends.timestamp())})}.c2ln"
-
-
-def plugin(folder: Path, status: dict[str, Any], *, code: int = 0) -> dict[str, Any]:
-    """The exec section of a plugin that counts its runs in a file."""
-    body = {"apiVersion": "client.authentication.k8s.io/v1", "kind": "ExecCredential", "status": status}
-    write(folder / "answer.json", json.dumps(body))
-    write(
-        folder / "plugin.py",
-        "import os, pathlib, sys\n"
-        f"runs = pathlib.Path({str(folder / 'runs')!r})\n"
-        "runs.write_text((runs.read_text() if runs.exists() else '') + os.environ['WHO'] + '\\n')\n"
-        f"print(pathlib.Path({str(folder / 'answer.json')!r}).read_text())\n"
-        f"print('a reason\\nof two lines', file=sys.stderr)\nsys.exit({code})\n",
-    )
-    return {
-        "exec": {
-            "apiVersion": "client.authentication.k8s.io/v1",
-            "command": sys.executable,
-            "args": [str(folder / "plugin.py")],
-            "env": [{"name": "WHO", "value": "me"}],
-            "interactiveMode": "Never",
-        }
-    }
 
 
 # -- forms on the wire -----------------------------------------------------------------------------------------------
@@ -937,7 +854,7 @@ async def test_the_code_of_a_device_login_is_shown_while_the_plugin_waits_for_it
 
 
 def test_a_plugin_that_hangs_is_given_up(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("fivespot.runtime.client.kubeconfig._PLUGIN_SECONDS", 0.2)
+    monkeypatch.setattr("fivespot.runtime.client.kubeconfig.PLUGIN_SECONDS", 0.2)
     user = plugin(tmp_path, {})
     pid = tmp_path / "pid"
     write(
@@ -1008,7 +925,7 @@ async def test_a_server_that_cannot_be_reached_or_refuses_is_reported_in_one_lin
 @pytest.fixture
 def _no_limit(monkeypatch: pytest.MonkeyPatch) -> None:
     """Keep the limit for plugins from ending what the test waits for."""
-    monkeypatch.setattr("fivespot.runtime.client.kubeconfig._PLUGIN_SECONDS", 2 * HANG_SECONDS)
+    monkeypatch.setattr("fivespot.runtime.client.kubeconfig.PLUGIN_SECONDS", 2 * HANG_SECONDS)
 
 
 def hanging(folder: Path) -> dict[str, Any]:
@@ -1085,7 +1002,7 @@ def test_a_signal_while_a_plugin_hangs_ends_the_program(tmp_path: Path) -> None:
     code = (
         "from fivespot.runtime import run\n"
         "from fivespot.runtime.client import kubeconfig\n"
-        f"kubeconfig._PLUGIN_SECONDS += {HANG_SECONDS}\n"
+        f"kubeconfig.PLUGIN_SECONDS += {HANG_SECONDS}\n"
         f"run(lambda manager: None, name='p', kubeconfig={str(path)!r})\n"
     )
     program = subprocess.Popen([sys.executable, "-c", code], stderr=subprocess.DEVNULL)

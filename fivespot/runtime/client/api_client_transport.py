@@ -1,0 +1,219 @@
+"""The transport on an ``ApiClient`` of kubernetes_asyncio, and so on that library's connections and logins."""
+
+from __future__ import annotations
+
+import asyncio
+import copy
+import json
+import weakref
+from collections.abc import Iterator, Mapping
+from contextlib import contextmanager
+from dataclasses import replace
+from datetime import datetime
+from functools import partial
+from typing import Any
+
+import aiohttp
+from kubernetes_asyncio.client import ApiClient
+
+from fivespot.runtime import errors
+from fivespot.runtime.clock import Clock, Offload
+
+from .auth import Access, Credentials, Load
+from .lines import LineStream
+from .responses import one_line
+from .transport import Request, Response, SendPermit
+
+
+class ApiClientTransport:
+    """Sends each request with the ``api_client`` of the current access, and once more if a 401 renews that.
+
+    A permit is checked before a request is handed to the library, and its end cancels the request. Unlike
+    :class:`HttpTransport`, this one cannot check the permit when the bytes are sent.
+
+    :param borrowed: an ``ApiClient`` that its owner closes. All others are closed once they are replaced and idle.
+    """
+
+    def __init__(
+        self, load: Load, *, clock: Clock, offload: Offload, compress: bool = False, borrowed: object = None
+    ) -> None:
+        self.credentials = Credentials(partial(self._load, load), clock=clock, offload=offload)
+        self._clock, self._offload, self._compress, self._borrowed = clock, offload, compress, borrowed
+        self._owned: set[ApiClient] = set()
+        self._exchanges: set[_Exchange] = set()
+        self._permits: weakref.WeakSet[SendPermit] = weakref.WeakSet()
+        self._closed = False
+
+    def with_authorization(self, authorization: str) -> ApiClientTransport:
+        """Return a transport with connections of its own; see :meth:`Credentials.with_authorization`."""
+
+        async def load(now: datetime) -> Access:
+            access = await self.credentials.current()
+            configuration = copy.copy(access.api_client.configuration)
+            configuration.api_key = {"BearerToken": authorization} if access.server.startswith("https:") else {}
+            configuration.api_key_prefix, configuration.refresh_api_key_hook = {}, None
+            return replace(access, api_client=ApiClient(configuration), expires=None, files=())
+
+        return ApiClientTransport(load, clock=self._clock, offload=self._offload)
+
+    async def request(self, request: Request) -> Response:
+        exchange, longest = await self.stream(request), request.limits.size
+        try:
+            body = await exchange.read_rest(longest + 1)
+        finally:
+            await exchange.close()
+        if len(body) > longest:
+            del body  # The error's traceback would keep it.
+            raise errors.TransportError(f"{exchange.access.server}: the response is longer than {longest} bytes")
+        return Response(exchange.status, exchange.headers, body)
+
+    async def stream(self, request: Request) -> _Exchange:
+        exchange = await self._send(request)
+        try:
+            if exchange.status != 401 or not await self.credentials.refused(exchange.access):
+                return exchange
+        except BaseException:
+            await exchange.close()
+            raise
+        await exchange.close()
+        return await self._send(request)
+
+    async def close(self) -> None:
+        self._closed = True
+        for exchange in list(self._exchanges):
+            exchange.abort()
+        await self.credentials.close()
+        await self._close_idle_clients()
+
+    async def _load(self, load: Load, now: datetime) -> Access:
+        if present := self.credentials.present:
+            await self._close_idle_clients(but=present.api_client)
+        access = await load(now)
+        if access.api_client is not self._borrowed:
+            self._owned.add(access.api_client)
+        return access
+
+    async def _close_idle_clients(self, but: ApiClient | None = None) -> None:
+        for api in self._owned - {but, *(exchange.access.api_client for exchange in self._exchanges)}:
+            await api.close()
+            self._owned.discard(api)
+
+    async def _send(self, request: Request) -> _Exchange:
+        try:
+            access = await self.credentials.current()
+        except errors.ConfigError as error:
+            raise errors.ConnectError(str(error)) from error
+        if self._closed:
+            raise errors.ConnectError("the transport is closed")
+        if not {".", ".."}.isdisjoint(request.path.split("/")):
+            # aiohttp would resolve such a name, and so address another object.
+            raise errors.ConnectError(f"the path cannot be sent: {request.path[:200]!r}")
+        if (permit := request.permit) is not None:
+            if permit not in self._permits:
+                self._permits.add(permit)
+                permit.add_end_callback(partial(self._cancel_requests_of, permit))
+            permit.check()
+        exchange = _Exchange(request, access, self._exchanges)
+        try:
+            await exchange.send(compress=self._compress and not access.disable_compression)
+        except BaseException:
+            exchange.abort()
+            raise
+        return exchange
+
+    def _cancel_requests_of(self, permit: SendPermit) -> None:
+        for exchange in [each for each in self._exchanges if each.request.permit is permit]:
+            exchange.abort()
+
+
+class _Exchange(LineStream):
+    """One request and its response. It is a member of ``under_way`` until it is closed."""
+
+    def __init__(self, request: Request, access: Access, under_way: set[_Exchange]) -> None:
+        super().__init__(access.server, has_length=False, longest=request.limits.size)
+        self.request, self.access, self.status = request, access, 0
+        self.headers: Mapping[str, str] = {}
+        self._response: aiohttp.ClientResponse | None = None
+        self._sending: asyncio.Timeout | None = None
+        self._under_way = under_way
+        under_way.add(self)
+
+    async def send(self, *, compress: bool) -> None:
+        """Send the request, and wait for the head of the response."""
+        request, limits = self.request, self.request.limits
+        timeout = aiohttp.ClientTimeout(total=limits.total, connect=limits.connect, sock_read=limits.read)
+        with self._translating_errors():
+            headers, body = _content(request)
+            try:
+                # aiohttp's limits do not cover the library's hook that refreshes a token.
+                async with asyncio.timeout(limits.total or limits.connect + limits.read) as self._sending:
+                    response = self._response = await self.access.api_client.call_api(
+                        request.path,
+                        request.method,
+                        query_params=list(request.query.items()),
+                        header_params={"Accept-Encoding": "gzip" if compress else "identity", **headers},
+                        body=body,
+                        auth_settings=["BearerToken"],
+                        _preload_content=False,
+                        _request_timeout=timeout,
+                    )
+            finally:
+                self._sending = None
+        # The library follows redirects. The page at their end must not pass for the answer to a write.
+        head = response.history[0] if response.history else response
+        self.status, self._has_length = head.status, response.content_length is not None
+        self.headers = {name.lower(): ", ".join(head.headers.getall(name)) for name in head.headers}
+
+    def abort(self) -> None:
+        """Close the connection unless the whole response has arrived, and fail the call that waits for it."""
+        self._under_way.discard(self)
+        if self._sending is not None and not self._sending.expired():
+            self._sending.reschedule(0)
+        if self._response is not None:
+            self._response.close()
+
+    async def close(self) -> None:
+        self.abort()
+
+    async def _read(self) -> bytes:
+        assert self._response is not None
+        with self._translating_errors():
+            return await self._response.content.readany()
+
+    @contextmanager
+    def _translating_errors(self) -> Iterator[None]:
+        try:
+            yield
+        except Exception as error:
+            if self.request.permit is not None:
+                self.request.permit.check()
+            # aiohttp's errors can hold the request's headers, and the password of a proxy.
+            raise _transport_error(error, self._server, answered=self._response is not None) from None
+
+
+def _content(request: Request) -> tuple[dict[str, str], Any]:
+    """Return headers and body as the library takes them: it encodes JSON itself, and passes on other types."""
+    headers = {name.title(): value for name, value in request.headers.items()}
+    if "json" in headers.get("Content-Type", "json"):
+        return headers, json.loads(request.body) if request.body else None
+    if headers["Content-Type"] == "application/apply-patch+yaml":
+        # Otherwise it encodes this too, and writes an emoji as two escapes, which the server's YAML parser refuses.
+        headers["Content-Type"] += "; charset=utf-8"
+    return headers, request.body or b""
+
+
+def _transport_error(error: Exception, server: str, *, answered: bool) -> errors.TransportError:
+    text = error.message if isinstance(error, aiohttp.ClientResponseError) else str(error)
+    cause = one_line(text or type(error).__name__)
+    match error:
+        case aiohttp.ConnectionTimeoutError():
+            return errors.ConnectDeadlineError(f"cannot reach {server}: no connection within the limit")
+        case aiohttp.ClientHttpProxyError():
+            return errors.ConnectError(f"cannot reach {server}: the proxy answers {error.status}")
+        case aiohttp.ClientConnectorError():
+            return errors.ConnectError(f"cannot reach {server}: {cause}")
+        case TimeoutError():
+            return errors.DeadlineError(f"{server}: no whole response within the limit")
+    if answered:
+        return errors.BrokenStreamError(f"{server}: the connection ended in the middle of the response: {cause}")
+    return errors.TransportError(f"{server}: the request failed: {cause}")

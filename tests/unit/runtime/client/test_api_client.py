@@ -1,0 +1,191 @@
+"""Connections on kubernetes_asyncio: its logins, their renewal, and a program's own ApiClient."""
+
+import json
+import os
+from datetime import timedelta
+
+import pytest
+from kubernetes_asyncio.client import ApiClient, Configuration
+
+from fivespot.runtime import ConfigError, connect
+from support.faulty_servers import ManualClock, serving
+from unit.runtime.client.connections import GET
+from unit.runtime.client.logins import CA, Pki, accept, config, plugin, write
+
+LIBRARY = "kubernetes-asyncio"
+
+
+@pytest.fixture(autouse=True)
+def no_cluster_or_proxy(monkeypatch, tmp_path):
+    for name in [name for name in os.environ if name.startswith("KUBE") or name.lower().endswith("_proxy")]:
+        monkeypatch.delenv(name)
+    monkeypatch.setenv("HOME", str(tmp_path))
+
+
+@pytest.fixture
+def pki(tmp_path):
+    return Pki(tmp_path)
+
+
+@pytest.fixture
+async def wire(pki):
+    async with serving(accept, pki.server()) as server:
+        yield server
+
+
+def tokens(wire):
+    return [exchange.headers.get("authorization", "").removeprefix("Bearer ") for exchange in wire.seen]
+
+
+def only(token):
+    return lambda exchange: exchange.answer(200 if exchange.headers["authorization"] == f"Bearer {token}" else 401)
+
+
+async def test_of_several_kubeconfigs_the_first_selects_the_context(wire, tmp_path, monkeypatch):
+    first = write(tmp_path / "first", config(wire.url, {"token": "one"}, **CA))
+    second = write(tmp_path / "second", {"current-context": "elsewhere"})
+    monkeypatch.setenv("KUBECONFIG", f"{first}:{second}")
+    async with await connect(client=LIBRARY, user_agent="notes") as connection:
+        await connection.check()
+    assert (connection.namespace, tokens(wire), wire.seen[0].headers["user-agent"]) == ("team", ["one"], "notes")
+
+
+@pytest.mark.parametrize("in_a_pod", [True, False])
+@pytest.mark.parametrize("noticed_by", ["a refusal", "the check of the files"])
+async def test_a_rotated_token_is_used(wire, tmp_path, monkeypatch, in_a_pod, noticed_by):
+    clock = ManualClock()
+    write(tmp_path / "token", "old\n")
+    write(
+        tmp_path / ".kube/config", config(wire.url, {"tokenFile": "../token"}, **{"certificate-authority": "../ca.crt"})
+    )
+    if in_a_pod:
+        monkeypatch.setattr("fivespot.runtime.client.connection.SERVICE_ACCOUNT", tmp_path)
+        monkeypatch.setenv("KUBERNETES_SERVICE_HOST", "127.0.0.1")
+        monkeypatch.setenv("KUBERNETES_SERVICE_PORT", str(wire.port))
+    async with await connect(client=LIBRARY, clock=clock) as connection:
+        await connection.check()
+        write(tmp_path / "token", "new\n")
+        if noticed_by == "a refusal":
+            wire.respond = only("new")
+        else:
+            clock.advance(61)
+        await connection.check()
+    assert (connection.in_cluster, tokens(wire)[0], tokens(wire)[-1]) == (in_a_pod, "old", "new")
+
+
+async def test_a_plugin_runs_again_before_its_token_expires(wire, tmp_path):
+    clock = ManualClock()
+    user = plugin(tmp_path, {"token": "old", "expirationTimestamp": (clock.now() + timedelta(hours=1)).isoformat()})
+    path = write(tmp_path / "k", config(wire.url, user, **CA))
+    async with await connect(client=LIBRARY, kubeconfig=str(path), clock=clock) as connection:
+        plugin(tmp_path, {"token": "new"})
+        for seconds in (3000, 570):
+            clock.advance(seconds)
+            await connection.check()
+    assert tokens(wire) == ["old", "new"]
+
+
+async def test_a_renewed_certificate_is_presented(wire, pki, tmp_path):
+    async def only_new(exchange):
+        subject = dict(part[0] for part in exchange.writer.get_extra_info("peercert")["subject"])
+        await exchange.answer(200 if subject["commonName"] == "new" else 401)
+
+    def issue(name):
+        return plugin(tmp_path, dict(zip(("clientCertificateData", "clientKeyData"), pki.client(name), strict=True)))
+
+    wire.respond = only_new
+    path = write(tmp_path / "k", config(wire.url, issue("old"), **CA))
+    async with await connect(client=LIBRARY, kubeconfig=str(path)) as connection:
+        issue("new")
+        assert (await connection.transport.request(GET)).status == 200
+
+
+async def test_a_login_that_only_the_library_knows_works_and_leaves_the_kubeconfig_alone(wire, tmp_path):
+    issued = {"credential": {"access_token": "google", "token_expiry": "2100-01-01T00:00:00Z"}}
+    command = {"cmd-path": "cat", "cmd-args": str(write(tmp_path / "issued", json.dumps(issued)))}
+    path = write(tmp_path / "k", config(wire.url, {"auth-provider": {"name": "gcp", "config": command}}, **CA))
+    before = path.read_bytes()
+    async with await connect(client=LIBRARY, kubeconfig=str(path)) as connection:
+        await connection.check()
+    assert (tokens(wire), path.read_bytes()) == (["google"], before)
+
+
+@pytest.mark.parametrize(
+    ("user", "named"),
+    [
+        ({"token": "top-secret", "as": "somebody"}, "as: "),
+        ({"auth-provider": {"name": "oidc", "config": {"refresh-token": "top-secret"}}}, "auth-provider: "),
+        ({"token": "top-secret", "exec": {"command": "true"}}, "apiVersion"),
+        ({"tokenFile": "absent"}, "absent"),
+    ],
+)
+async def test_a_login_that_cannot_be_used_is_refused_by_name_and_without_secrets(wire, tmp_path, user, named):
+    path = write(tmp_path / "k", config(wire.url, user, **CA))
+    with pytest.raises(ConfigError, match=named) as refusal:
+        await connect(client=LIBRARY, kubeconfig=str(path))
+    assert str(path) in str(refusal.value)
+    assert "top-secret" not in str(refusal.value)
+
+
+async def test_no_token_is_sent_without_tls(tmp_path):
+    async with serving(accept) as wire:
+        path = write(tmp_path / "k", config(wire.url, {"token": "secret"}))
+        async with await connect(client=LIBRARY, kubeconfig=str(path)) as connection:
+            await connection.check()
+    assert tokens(wire) == [""]
+
+
+async def test_the_proxy_of_the_environment_is_asked_and_its_password_is_in_no_error(wire, tmp_path, monkeypatch):
+    path = write(tmp_path / "k", config(wire.url, {"token": "one"}, **CA))
+    async with serving(lambda exchange: exchange.answer(407)) as proxy:
+        monkeypatch.setenv("HTTPS_PROXY", proxy.url.replace("//", "//me:top-secret@"))
+        async with await connect(client=LIBRARY, kubeconfig=str(path)) as connection:
+            with pytest.raises(ConfigError, match="407") as refusal:
+                await connection.check()
+    assert "top-secret" not in str(refusal.value)
+
+
+async def test_a_viewers_token_replaces_the_managers_only_for_the_viewer(wire, tmp_path):
+    path = write(tmp_path / "k", config(wire.url, {"token": "manager"}, **CA))
+    async with await connect(client=LIBRARY, kubeconfig=str(path)) as connection:
+        viewer = connection.transport.with_authorization("Bearer viewer")
+        await viewer.request(GET)
+        await viewer.close()
+        await connection.check()
+    assert tokens(wire) == ["viewer", "manager"]
+
+
+async def test_a_given_client_sends_its_own_headers_and_stays_open():
+    async with serving(accept) as wire, ApiClient(Configuration(wire.url), "X-Team", "blue") as api:
+        for _ in range(2):
+            async with await connect(client=api) as connection:
+                await connection.check()
+    assert [exchange.headers["x-team"] for exchange in wire.seen] == ["blue", "blue"]
+
+
+async def test_a_function_makes_a_new_client_after_each_refusal_and_the_old_ones_are_closed():
+    made, clock = [], ManualClock()
+
+    async def log_in():
+        made.append(ApiClient(Configuration(wire.url), "Authorization", f"Bearer {len(made)}"))
+        return made[-1]
+
+    def still_open():
+        return [api for api in made if not api.rest_client.pool_manager.closed]
+
+    async with serving(accept) as wire, await connect(client=log_in, clock=clock) as connection:
+        for number in range(5):
+            wire.respond = only(number)
+            clock.advance(60)
+            await connection.check()
+        assert (len(made), len(still_open())) == (5, 2)
+    assert not still_open()
+
+
+@pytest.mark.parametrize(
+    "arguments",
+    [{"client": "aiohttp"}, {"client": lambda: None}, {"client": lambda: 1 / 0}, {"client": ApiClient, "context": "a"}],
+)
+async def test_a_client_that_cannot_be_used_is_refused(arguments):
+    with pytest.raises(ConfigError, match="ApiClient"):
+        await connect(**arguments)
