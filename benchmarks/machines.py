@@ -26,6 +26,7 @@ from ._process import WAIT_TIMEOUT, cpu_seconds
 from ._report import Row, parser, progress, report
 
 _NAMESPACES = [f"bench-{number}" for number in range(10)]
+_LIBRARY = "kubernetes-asyncio"
 _SINGLE = "bench-single"
 _ARGUMENTS = ("--enable-leader-election", "--controllers=scheduledmachine")
 
@@ -59,10 +60,10 @@ class Machines:
         with running(Build(), self._account, *_ARGUMENTS) as manager:
             manager.settle("Inactive", count + 1)
 
-    def cycle(self, build: Build, flips: int) -> Figures:
+    def cycle(self, build: Build, flips: int, *arguments: str) -> Figures:
         """Start a manager, flip all machines on and off, then flip the single one ``flips`` times."""
         mark, begun = self._plane.audit_log.mark(), time.monotonic()
-        with running(build, self._account, *_ARGUMENTS) as manager:
+        with running(build, self._account, *_ARGUMENTS, *arguments) as manager:
             found = {"start: ready s": time.monotonic() - begun}
             found["start: CPU s"] = manager.settle("Inactive", self._count + 1)
             found["start: MiB"] = manager.memory()
@@ -144,6 +145,7 @@ def main() -> None:
     options.add_argument("--machines", type=int, default=1000, metavar="N")
     options.add_argument("--flips", type=int, default=20, metavar="N", help="single flips to time in each cycle")
     options.add_argument("--cycles", type=int, default=3, metavar="N")
+    options.add_argument("--both-clients", action="store_true", help="also measure this checkout on kubernetes-asyncio")
     add_build_options(options)
     given = options.parse_args()
     measured = builds(given)
@@ -151,6 +153,8 @@ def main() -> None:
         machines = Machines(plane, account)
         machines.grow(given.machines)
         programs = {str(build): partial(machines.cycle, build, given.flips) for build in measured}
+        if given.both_clients:
+            programs[_LIBRARY] = partial(machines.cycle, measured[0], given.flips, f"--client={_LIBRARY}")
         columns = _alternate(programs, given.cycles)
     names = dict.fromkeys(name for figures in columns.values() for name in figures)
     rows: list[Row] = [

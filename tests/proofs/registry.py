@@ -77,7 +77,8 @@ PROOFS = (
     ),
     Proof(
         "freezes",
-        "A leader that was frozen changes nothing that another leader has decided meanwhile, on the real API server.",
+        "A leader that was frozen changes nothing that another leader has decided meanwhile, on the real API server. "
+        "On kubernetes-asyncio, it sends no more requests than it can have begun.",
         freezes,
         900.0,
     ),

@@ -74,7 +74,7 @@ _ON_REAL_SERVERS: Final[Stage] = (
         _proof("hosts", "proofs/hosts.py"),
         _proof("soak --for 600", "proofs/soak"),
         _proof("comparison", "proofs/comparison"),
-        _proof("freezes --cases 60", "proofs/freezes.py"),
+        _proof("freezes --cases 80", "proofs/freezes.py"),
     ),
     (
         _proof("oldest", "proofs/oldest.py"),
@@ -130,7 +130,7 @@ _ON_IDLE_HOSTS: Final[Stage] = ((_benchmark("guard --minutes 3"),), (_benchmark(
 _ALONE: Final[Lane] = (
     _benchmark("footprint", on_image_python=True),
     _benchmark("fleet", on_image_python=True),
-    _benchmark("machines --flips 0 --cycles 1", on_image_python=True),
+    _benchmark("machines --flips 0 --cycles 1 --both-clients", on_image_python=True),
     _benchmark("plugin --starts 3"),
     _benchmark("growth --repeat 3"),
     _benchmark("agent", on_image_python=True),

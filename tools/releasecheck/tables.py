@@ -113,6 +113,20 @@ def _manager(reports: ReportsByName) -> _Rows:
     yield "Calls of fivespot's functions for that", calls, f"`{counted.command}`"
 
 
+def _clients(reports: ReportsByName) -> _Rows:
+    machines = reports["machines"]
+    yield f"`./dev bench {machines.command}`", "`fivespot`", "`kubernetes-asyncio`"
+    for figure, what in (
+        ("start: CPU s", "CPU time to start (s)"),
+        ("on: CPU s per 1000", "CPU time to turn one machine on (ms)"),
+        ("off: CPU s per 1000", "CPU time to turn one machine off (ms)"),
+        ("start: MiB", "Memory after the start (MiB)"),
+        ("peak MiB", "Memory at the peak (MiB)"),
+    ):
+        row = _row(machines, figure)
+        yield what, row["here"], row["kubernetes-asyncio"]
+
+
 def _plugin(reports: ReportsByName) -> _Rows:
     yield f"`./dev bench {reports['plugin'].command}`", "CPU time (s)", "Wall time (s)", "Round trips"
     commands: dict[str, dict[str, float]] = {}
@@ -152,6 +166,7 @@ def _image_and_ui(reports: ReportsByName) -> _Rows:
 _TABLES: Final[Mapping[str, Callable[[ReportsByName], _Rows]]] = {
     "proofs": _proofs,
     "manager": _manager,
+    "clients": _clients,
     "plugin": _plugin,
     "on_hosts": _hosts,
     "image_and_ui": _image_and_ui,

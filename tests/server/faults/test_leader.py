@@ -43,12 +43,17 @@ def proxy(plane: ControlPlane) -> Iterator[Proxy]:
         yield found
 
 
+@pytest.fixture(scope="module", params=["fivespot", pytest.param("kubernetes-asyncio", marks=pytest.mark.long)])
+def client(request: pytest.FixtureRequest) -> str:
+    return request.param
+
+
 @pytest.fixture(scope="module")
 def processes(
-    plane: ControlPlane, proxy: Proxy, tmp_path_factory: pytest.TempPathFactory
+    client: str, plane: ControlPlane, proxy: Proxy, tmp_path_factory: pytest.TempPathFactory
 ) -> Iterator[tuple[ManagerProcess, ManagerProcess]]:
     behind = proxy.kubeconfig(tmp_path_factory.mktemp("proxy") / "kubeconfig")
-    first = ManagerProcess(plane, *ELECTION, kubeconfig=behind, environment={"POD_NAME": "pod-1"})
+    first = ManagerProcess(plane, *ELECTION, f"--client={client}", kubeconfig=behind, environment={"POD_NAME": "pod-1"})
     second = ManagerProcess(plane, *ELECTION, environment={"POD_NAME": "pod-2"})
     yield first, second
     first.__exit__()
@@ -233,7 +238,7 @@ def test_a_leader_that_slept_through_the_end_of_a_grace_period_deletes_no_machin
 @pytest.mark.contract("B5.5")
 @pytest.mark.parametrize("after", [0.0, 0.03, 0.1])
 def test_a_leader_that_slept_while_it_was_creating_leaves_nothing_behind(
-    proxy: Proxy, pair: tuple[ManagerProcess, ManagerProcess], rig: Rig, after: float
+    client: str, proxy: Proxy, pair: tuple[ManagerProcess, ManagerProcess], rig: Rig, after: float
 ) -> None:
     rig.create()
     rig.wait_phase("Inactive", "ScheduleInactive")
@@ -246,5 +251,7 @@ def test_a_leader_that_slept_while_it_was_creating_leaves_nothing_behind(
         rig.wait_gone()
         woken = time.monotonic()
     attempts = [seen for seen in proxy.seen if seen.at >= woken and is_write(seen.method, seen.path)]
-    assert not attempts
-    rig.wait_gone(5)
+    if client == "fivespot":
+        assert not attempts
+    assert len(attempts) <= 2, "it finishes at most the two requests that a run has under way"
+    rig.wait_gone(120 if attempts else 5)

@@ -164,14 +164,15 @@ def works(plane: ControlPlane, since: int, seconds: float) -> bool:
 @pytest.mark.filterwarnings("ignore:unclosed <ssl.SSLSocket:ResourceWarning")
 @pytest.mark.slow
 @pytest.mark.parametrize(
-    ("restarts", "each"),
+    ("restarts", "each", "client"),
     [
-        pytest.param(3, 10, id="three times with sixty machines"),
-        pytest.param(10, 50, id="ten times with three hundred machines", marks=pytest.mark.long),
+        pytest.param(3, 10, "fivespot", id="three times with sixty machines"),
+        pytest.param(3, 10, "kubernetes-asyncio", id="the same on kubernetes-asyncio", marks=pytest.mark.long),
+        pytest.param(10, 50, "fivespot", id="ten times with three hundred machines", marks=pytest.mark.long),
     ],
 )
 def test_servers_killed_again_and_again_under_churn_lose_nothing_and_leave_nothing_behind(
-    own_control_plane: Start, restarts: int, each: int
+    own_control_plane: Start, restarts: int, each: int, client: str
 ) -> None:
     """:param each: machines in each of six namespaces."""
     plane: ControlPlane = own_control_plane(audit=True)
@@ -184,7 +185,7 @@ def test_servers_killed_again_and_again_under_churn_lose_nothing_and_leave_nothi
     for namespace in names:
         provider.create(namespace, active=active[namespace])
     rng = random.Random(20261130)
-    with ManagerProcess(plane) as process:
+    with ManagerProcess(plane, f"--client={client}") as process:
         spec = {"schedule": provider.reference(), "gracefulShutdownTimeout": "0s"}
         plane.api.create_many(machine(f"m{n}", namespace, **spec) for namespace in names for n in range(each))
         for namespace in names:
