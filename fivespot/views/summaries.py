@@ -62,6 +62,7 @@ class ScheduleSummary:
     :param sources: the schedules that its spec refers to.
     :param edited: when it was last written, apart from its status, if that is known.
     :param override_ends_next: its next change is the end of an override, which may fall anywhere in a window.
+    :param override_begins: the start of the first pending override, of which ``message`` knows nothing.
     """
 
     id: ScheduleId
@@ -78,6 +79,7 @@ class ScheduleSummary:
     sources: tuple[ScheduleId, ...]
     edited: datetime | None = None
     override_ends_next: bool = False
+    override_begins: datetime | None = None
 
     @property
     def state(self) -> str:
@@ -94,7 +96,16 @@ class ScheduleSummary:
     def detail(self, now: datetime) -> str:
         """What a list says of it: its problem, else its warning, and its message."""
         warning = self.warning_for_machines and f"warning: {self.warning_for_machines}"
-        return self.problem(now) or "; ".join(filter(None, (warning, self.message)))
+        return self.problem(now) or "; ".join(filter(None, (warning, self.outlook)))
+
+    @property
+    def outlook(self) -> str:
+        """Its message, unless an override begins by its next change, so that a time in the message may not hold."""
+        begins = self.override_begins
+        if begins is None or (self.next is not None and self.next < begins):
+            return self.message
+        change = f"the next change is at {rfc3339(self.next)}" if self.next else "no change is announced"
+        return f"an override begins at {rfc3339(begins)}, and {change}; without it: {self.message}"
 
     def problem(self, now: datetime) -> str:
         """The reason why machines cannot rely on it, as the rest of a sentence; "" if they can."""
@@ -116,6 +127,7 @@ def summarize_schedule(kind: str, obj: Object) -> ScheduleSummary:
     sources = islice(_references(body.get("spec"), head.namespace, _DEEPEST_REFERENCE), _MAX_REFERENCES)
     outdated = display.observed_generation is not None and display.observed_generation < head.generation
     announced, overrides = text_at(status.raw, "nextTransitionTime"), items_at(status.raw, "overrides")
+    starts = (read_instant(text_at(each, "startedAt")) for each in overrides if text_at(each, "state") == "Pending")
     return ScheduleSummary(
         id=ScheduleId(head.namespace, kind, head.name),
         active=resolution.active if isinstance(resolution, Resolved) else None,
@@ -131,6 +143,7 @@ def summarize_schedule(kind: str, obj: Object) -> ScheduleSummary:
         sources=tuple(dict.fromkeys(sources)),
         edited=last_edit(head, body) if outdated else None,
         override_ends_next=bool(announced) and any(text_at(each, "endsAt") == announced for each in overrides),
+        override_begins=min(filter(None, starts), default=None),
     )
 
 

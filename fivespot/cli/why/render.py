@@ -124,7 +124,7 @@ def _of_schedule(e: ScheduleExplanation, page: _Page) -> Iterator[str]:
     if schedule.active is None:
         yield from _prose(page, "Its machines keep the last verdict, and stay back if there never was one.")
     elif schedule.message:
-        yield from _wrapped(page, "Message", schedule.message)
+        yield from _wrapped(page, "Message", schedule.outlook)
     if page.details and schedule.active is not None:
         reason = f" ({schedule.reason})" if schedule.reason else ""
         since = f" since {_instant(schedule.since, e.at)}" if schedule.since else ""

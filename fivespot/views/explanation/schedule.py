@@ -130,5 +130,6 @@ def _overrides(obj: Object) -> tuple[str, ...]:
         until = text_at(reports.get(name), "endsAt") or text_at(entry, "until") or "nextTransition"
         state = text_at(reports.get(name), "state") or "not reported"
         switch = "on" if value_at(entry, "active") is True else "off"
-        lines.append(f"{name} ({state}): {switch} until {until}" + (f": {as_typed(reason)}" if reason else ""))
+        start = f" from {begin}" if (begin := text_at(entry, "from")) else ""
+        lines.append(f"{name} ({state}): {switch}{start} until {until}" + (f": {as_typed(reason)}" if reason else ""))
     return tuple(lines)

@@ -186,3 +186,11 @@ def test_a_drain_that_a_hold_has_delayed_counts_from_its_real_start(rig):
     rig.wait(305)
     due = datetime.fromisoformat(re.search(r"\d{4}-\S+Z", rig.json("why web")["headline"])[0])
     assert abs(due - datetime.fromisoformat(end) - timedelta(minutes=10)) <= timedelta(seconds=5)
+
+
+def test_a_schedule_tells_when_a_holiday_begins_and_to_when_it_moves_the_next_opening(lab):
+    lent(lab)
+    lab.run("override set tbss/nights --off --from 2027-03-02T12:34 --until 2027-03-04T12:00")
+    assert ("12:34" in lab.run("why tbss/nights"), "12:34" in lab.run("tree")) == (True, False)
+    lab.until(2, "08:00")
+    assert "2027-03-04 19:00" in lab.run("tree")
