@@ -22,6 +22,7 @@ from fivespot.runtime.objects import replace
 from fivespot.ui.rows import MachineRow, RowOutlook, ScheduleRow, forecast_row, lending_id
 from fivespot.views.blockers import Blocker
 from fivespot.views.siblings import sibling_handback
+from fivespot.views.state_words import LATE
 from fivespot.views.whereabouts import Whereabouts
 
 from .feed import Feed, Scope
@@ -116,7 +117,8 @@ class MachineForecasts:
             group.machines += 1
         # A duplicate only keeps a lending from beginning. It does not keep one from ending.
         ends_as_planned = row.blocker == Blocker.DUPLICATE and situation.running
-        is_held_up = bool(row.blocker) or self._waits_for_sibling(row, situation)
+        removal_hangs = row.word == LATE and not situation.running
+        is_held_up = bool(row.blocker) or removal_hangs or self._waits_for_sibling(row, situation)
         return replace(row, forecast=group.row_id if not is_held_up or ends_as_planned else "")
 
     def _waits_for_sibling(self, row: MachineRow, situation: Situation) -> bool:

@@ -13,6 +13,7 @@ from typing import Final, NamedTuple
 
 from fivespot.api import ConditionType, Reason
 from fivespot.contract.late import NODE_LOST, NOT_READY_IN_TIME
+from fivespot.lending.cluster_api import MachineView
 from fivespot.lending.controls import Want
 from fivespot.lending.health import (
     NOT_KEPT_FROM_OWNER,
@@ -26,7 +27,7 @@ from fivespot.lending.health import (
 from fivespot.lending.host_status import LentServer
 from fivespot.lending.problems import Code, Problem
 from fivespot.lending.silence import heard_stop_times
-from fivespot.lending.status import Status, text_at
+from fivespot.lending.status import Status, read_instant, text_at
 from fivespot.runtime.objects import rfc3339
 from fivespot.views.leaders import NO_LAPSE, Leaders
 from fivespot.views.orders import Orders
@@ -68,12 +69,23 @@ class Surroundings(NamedTuple):
     :param stale_schedule: the problem of a schedule whose controller has not reported an edit or a change.
     :param duplicate: the name of another enabled ScheduledMachine with the same server and the same schedule.
     :param cluster_lost: since when Cluster API cannot reach the workload cluster, by the Machine.
+    :param drain_limit: when the timeout ends the drain that the Machine reports.
     """
 
     leaders: Leaders = NO_LAPSE
     stale_schedule: Problem | None = None
     duplicate: str = ""
     cluster_lost: datetime | None = None
+    drain_limit: datetime | None = None
+
+    def with_machine(self, machine: MachineView | None) -> Surroundings:
+        """Add what the Machine tells."""
+        if machine is None:
+            return self
+        lost = machine.node_problem.cluster_lost_since if machine.node_problem is not None else None
+        begun = read_instant(machine.head.deletion_timestamp) if machine.draining else None
+        limit = begun + timedelta(seconds=machine.drain_seconds) if begun and machine.drain_seconds else None
+        return self._replace(cluster_lost=lost, drain_limit=limit)
 
 
 NOTHING_KNOWN: Final = Surroundings()
@@ -137,7 +149,7 @@ def health_at(
         _idle_manager(health, status, orders, around.leaders.manager_left, now)
         or health.problem(Code.OUT_OF_DATE)
         or (None if health.problem(Code.NO_VERDICT) else around.stale_schedule)
-        or _idle_cluster_api(status, orders, around, now)
+        or _idle_cluster_api(health, status, orders, around, now)
     )
     has_the_server = health.wanted and status.has_machine
     duplicate = None if has_the_server else _duplicate(around.duplicate)
@@ -178,7 +190,9 @@ def _reported_after(status: Status, left: datetime) -> bool:
     return any(each.since is not None and each.since > left + REPORT_TIMEOUT for each in status.conditions)
 
 
-def _idle_cluster_api(status: Status, orders: Orders, around: Surroundings, now: datetime) -> Problem | None:
+def _idle_cluster_api(
+    health: Health, status: Status, orders: Orders, around: Surroundings, now: datetime
+) -> Problem | None:
     if status.raw.get("pausedByClusterAPI"):
         return None
     machine, left = status.condition(ConditionType.MACHINE_READY), around.leaders.cluster_api_left
@@ -190,6 +204,16 @@ def _idle_cluster_api(status: Status, orders: Orders, around: Surroundings, now:
     if (lost := around.cluster_lost) is not None:
         message = f"Cluster API has not reached the workload cluster since {rfc3339(lost)}"
         return _idle(Blocker.CLUSTER_API, message, lost)
+    # A hook may have put the drain off, so its limit counts only once the server is late.
+    if health.late_back and (limit := around.drain_limit) is not None and limit < now - REPORT_TIMEOUT:
+        message = f"Cluster API has not ended the drain whose time ran out at {rfc3339(limit)}"
+        return _idle(Blocker.CLUSTER_API, message, limit)
+    return _not_begun(status, orders, now)
+
+
+def _not_begun(status: Status, orders: Orders, now: datetime) -> Problem | None:
+    """Return the problem of a new or deleted Machine that Cluster API has not touched."""
+    machine = status.condition(ConditionType.MACHINE_READY)
     created = status.created if machine.reason == _NO_READY_CONDITION else None
     is_untouched = _is_deleted_and_ready(status) and not _may_be_just_deleted(status, orders, now)
     deleted = (orders.drain_start(status) or status.start_requested) if is_untouched else None

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from datetime import datetime
+
 import pytest
 
 from fivespot.lending.controls import Want
@@ -11,6 +13,8 @@ from fivespot.views.explanation import brief
 from fivespot.views.orders import Orders
 
 from .truth_day import TruthDay
+from .truth_plan import CLUSTER_API_DOWN, MINUTE, ZONE, Event, Story
+from .truth_site import Site
 
 
 @pytest.mark.costly
@@ -38,6 +42,22 @@ RARE_SITUATIONS = {
 @pytest.mark.parametrize("seed", RARE_SITUATIONS, ids=RARE_SITUATIONS.get)
 def test_no_view_says_anything_untrue_after_a_rare_coincidence(seed):
     TruthDay(seed).play()
+
+
+@pytest.mark.costly
+@pytest.mark.parametrize(("owner", "booked"), [(True, False), (False, False), (False, True)])
+def test_nothing_is_promised_after_cluster_api_has_stopped_in_a_drain_and_no_lease_tells(owner, booked, monkeypatch):
+    async def renew_none(_):
+        pass
+
+    monkeypatch.setattr(Site, "renew_leases", renew_none)
+    story, stop = Story(1), datetime(2027, 2, 10, 6, 55, tzinfo=ZONE)
+    story.terms, story.busy, story.owner, story.follows = "deadline", True, owner, False
+    story.outage, story.asked = Event(stop, CLUSTER_API_DOWN, stop), stop + 30 * MINUTE
+    story.acts = [Event(stop, "booking", stop.replace(hour=18), stop.replace(hour=21))] * booked
+    day = TruthDay(story.seed, story)
+    day.play()
+    assert owner or "why of lab-1: blocked by CLUSTER_API" in day.log
 
 
 def _hide_cut_off_server(patch):

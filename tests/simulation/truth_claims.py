@@ -53,8 +53,10 @@ def drain(judge, at):
 
 
 def lent_from(judge, at):
-    # A booking may end the lending again within minutes.
-    return judge.begins("lent", at, late=JOIN, since=at)
+    if judge.story.wanted(judge.host, at + EARLY) is False:
+        # The drain for a booking or a close may begin before the join's tolerance is over.
+        return judge.begins("lent", at, late=JOIN, since=at)
+    return judge.at(at + JOIN, "lent")
 
 
 def guard_stops(judge, at):
@@ -188,7 +190,7 @@ CLAIMS = {
     Claim.OPENS_IF_IT_ANSWERS: both(opens, hedge),
     Claim.OPENS_LATE: both(opens, lambda judge, at: judge.ends(at, "override off")),
     Claim.OPENS_AND_RETRIES: both(opens, hedge),
-    Claim.OPENS_DURING_BOOKING: both(opens, lambda judge, at: judge.at(at + JOIN, "deleted")),
+    Claim.OPENS_DURING_BOOKING: both(opens, lambda judge, at: judge.at(at + JOIN, "unused")),
     Claim.OPENS_DURING_GRACE: both(opens, lambda judge, at: judge.at(at + JOIN, "lent")),
     Claim.LENT_AGAIN: lent_from,
     Claim.BOOKING_BEGINS: unwanted,

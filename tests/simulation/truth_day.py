@@ -37,9 +37,9 @@ class TruthDay:
     :ivar counts: the statements by view, and how many of them only a hidden outage made untrue.
     """
 
-    def __init__(self, seed):
+    def __init__(self, seed, story=None):
         self.seed = seed
-        self.story = Story(seed)
+        self.story = story or Story(seed)
         self.log = [str(self.story)]
         self.counts = Counter()
         hosts = [HOST, BYSTANDER, *[COPY] * self.story.has("duplicate")]

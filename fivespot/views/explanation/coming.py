@@ -23,6 +23,7 @@ from fivespot.views.blockers import Blocker
 from fivespot.views.explanation.circumstances import Circumstances
 from fivespot.views.explanation.judge import Evaluated
 from fivespot.views.facts import Claim, Fact
+from fivespot.views.state_words import LATE
 from fivespot.views.times import is_sure_to_lend
 
 
@@ -84,12 +85,12 @@ def _schedule_events(evaluated: Evaluated, facts: Circumstances) -> Iterator[Fac
     if resolution.active:
         yield _closing(evaluated, facts, at)
     elif evaluated.forecast.kept_by_owner(at):
-        yield Fact(Claim.OPENS_DURING_BOOKING, at, name)
+        yield from () if facts.stuck or facts.word == LATE else (Fact(Claim.OPENS_DURING_BOOKING, at, name),)
     elif facts.blocker in (None, Blocker.SERVER) and facts.status.condition(ConditionType.START_MISSED).is_true:
         yield Fact(Claim.OPENS_AND_RETRIES, at, name)
     elif facts.blocker is Blocker.SERVER:
         yield Fact(Claim.OPENS_IF_IT_ANSWERS, at, name)
-    elif facts.blocker is None and not facts.status.condition(ConditionType.LAUNCHABLE).is_false:
+    elif facts.blocker is None and facts.word != LATE and not facts.status.condition(ConditionType.LAUNCHABLE).is_false:
         lends = Claim.OPENS_AND_LENDS if is_sure_to_lend(evaluated.schedule, evaluated.situation) else Claim.OPENS_LATE
         yield Fact(Claim.OPENS_DURING_GRACE if _in_grace_at(facts, at) else lends, at, name)
 

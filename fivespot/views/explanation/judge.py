@@ -85,10 +85,8 @@ class Evaluated:
     @cached_property
     def surroundings(self) -> Surroundings:
         """What the caller knows, with what the schedule and the Machine tell."""
-        problem = self.snapshot.machine.node_problem if self.snapshot.machine is not None else None
-        lost = problem.cluster_lost_since if problem is not None else None
         stale = self.schedule.staleness(self.snapshot.now) if self.schedule is not None else None
-        return self.around._replace(stale_schedule=stale, cluster_lost=lost)
+        return self.around._replace(stale_schedule=stale).with_machine(self.snapshot.machine)
 
     @cached_property
     def reported_health(self) -> Health:
