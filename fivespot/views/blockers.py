@@ -153,9 +153,11 @@ def health_at(
     )
     has_the_server = health.wanted and status.has_machine
     duplicate = None if has_the_server else _duplicate(around.duplicate)
-    return health.with_problem(idle).with_problem(
-        _cut_off(health, status) or _not_joined(health, status, now) or duplicate
-    )
+    blocked = _cut_off(health, status) or _not_joined(health, status, now) or duplicate
+    health = health.with_problem(idle).with_problem(blocked)
+    if orders.hold_is_over(status, health, now) and blocker_of(status, health) in (Blocker.MANAGER, Blocker.SCHEDULE):
+        return health._replace(problems=tuple(each for each in health.problems if each.code is not Code.HELD))
+    return health
 
 
 def stale_schedule(name: str, announced: datetime | None, edited: datetime | None, now: datetime) -> Problem | None:

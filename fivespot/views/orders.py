@@ -77,8 +77,14 @@ class Orders(NamedTuple):
         if self.own.hold.in_force(at):
             outranks_cause = status.decided_by in (Want.ACTIVE, Want.INACTIVE, Want.HANDING_BACK, Want.DISABLED)
             return "its hold" if outranks_cause and held is None else ""
-        held_by_another = held is not None and (held.reason == Reason.STOPPED or status.raw.get("pausedByClusterAPI"))
-        return "the end of its hold" if held is not None and not held_by_another else ""
+        return "the end of its hold" if self.hold_is_over(status, health, at) else ""
+
+    def hold_is_over(self, status: Status, health: Health, at: datetime) -> bool:
+        """Whether status still reports a hold that has expired or was released."""
+        held = health.problem(Code.HELD)
+        if held is None or held.reason == Reason.STOPPED or status.raw.get("pausedByClusterAPI"):
+            return False
+        return self.own.hold is None or not self.own.hold.in_force(at)
 
 
 def read_orders(head: Head, body: Mapping[str, Any]) -> Orders:

@@ -35,6 +35,7 @@ RARE_SITUATIONS = {
     300658: "a machine waits for the server of one that is cut off",
     400431: "Cluster API is down at an ordinary close, and an owner asks",
     400572: "a server is reclaimed while its join fails",
+    10700180: "a hold ends while no manager runs",
 }
 
 

@@ -194,3 +194,17 @@ def test_a_schedule_tells_when_a_holiday_begins_and_to_when_it_moves_the_next_op
     assert ("12:34" in lab.run("why tbss/nights"), "12:34" in lab.run("tree")) == (True, False)
     lab.until(2, "08:00")
     assert "2027-03-04 19:00" in lab.run("tree")
+
+
+@pytest.mark.parametrize("released", [True, False])
+def test_a_hold_that_is_over_is_no_cause_although_no_manager_has_reported_its_end(lab, released):
+    lent(lab)
+    lab.run("hold lab-1 --for 10m")
+    lab.rig.do(lab.manager.kill())
+    leave_lease(lab, MANAGER_LEASE)
+    lab.rig.wait(120)
+    assert "held" in why(lab)["headline"]
+    if released:
+        lab.run("release lab-1")
+    lab.rig.wait(5 if released else 600)
+    assert (reasons(why(lab)), "held" in why(lab)["headline"]) == (["NotReported"], False)
