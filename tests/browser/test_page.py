@@ -165,7 +165,7 @@ def test_deadlines_short_windows_and_reclaims_are_drawn_ahead(visit: Visit) -> N
             site.call(site.client.create, SCHEDULED_MACHINES, each)
         site.skip_to(november(25, 15, 40))
         page = visit(site.address())
-        expect(row(page, "lent")).to_contain_text("Lent until 17:38")
+        expect(row(page, "lent")).to_contain_text("Lent until 18:00")
         expect(row(page, "taken")).to_contain_text("Reclaimed until 17:00")
         expect(row(page, "kept")).to_contain_text("Reclaimed until 19:00")
         expect_at(page, "lent", november(25, 17, 50), "until the deadline (planned)\nWed 25 Nov 17:38 – 18:00")

@@ -2,7 +2,7 @@
 
 import { paintAxis, paintTrack, scaleOf } from "./canvas.js";
 import { $, badge, count, counted, dot, h, patch } from "./dom.js";
-import { LABELS, reclaimsAhead, status } from "./model.js";
+import { LABELS, reclaimsAhead, returnOf, status } from "./model.js";
 import { href, panelHref, route } from "./route.js";
 import { segments } from "./segments.js";
 import { folded, setSegments, tally } from "./sets.js";
@@ -111,8 +111,10 @@ function updateRow(element, index) {
 
 const trackOf = (row) => (row.type === "set" ? setSegments : segments)(row, scale.now, gaps);
 
-/** A reclaim can end long before the machine's next start. */
+/** A reclaim can end long before the machine's next start. A lending ends when `fivespot why` says that it does. */
 function endOfState(row, { label }) {
+  const due = row.lent && returnOf(row, scale.now);
+  if (due?.drain) return due.promised ? due.at : due.drain;
   const running = reclaimsAhead(row, scale.now).filter(({ start = scale.now }) => start <= scale.now);
   if (label !== LABELS.reclaimed || !running.length) return row.change.at;
   return Math.max(...running.map(({ until }) => until ?? row.change.at));
