@@ -36,6 +36,7 @@ RARE_SITUATIONS = {
     400431: "Cluster API is down at an ordinary close, and an owner asks",
     400572: "a server is reclaimed while its join fails",
     10700180: "a hold ends while no manager runs",
+    10700356: "a hold hides that a join fails",
 }
 
 

@@ -2,7 +2,7 @@
 
 import { canStart, hasVerdict, isActive, hasForecast, isFrozen, LABELS, reclaimsAhead } from "./model.js";
 import { recorded } from "./past.js";
-import { BLOCKER, UNREACHABLE } from "./words.js";
+import { BLOCKER, LATE, UNREACHABLE } from "./words.js";
 
 const HANDBACK = "Drain and removal, until the deadline";
 const BLOCKED_BY = {
@@ -65,11 +65,12 @@ function machineFuture(machine, now) {
   if (machine.state === "error") return [unknownFrom(now, "the machine is in error")];
   if (isFrozen(machine)) return [unknownFrom(now, "the machine is paused")];
   const { end, beyond } = forecastOf(machine.parent, now);
-  const blocked = machine.blocker && BLOCKED_BY[machine.blocker];
+  const blocked = machine.blocker ? BLOCKED_BY[machine.blocker] : machine.word === LATE && "its return is late";
   if (blocked && !machine.forecast) return [unknownFrom(now, blocked), ...bookings(machine, now), ...reportedShutdown(machine, now)];
   const reported = [...reclaimed(machine, now), ...bookings(machine, now), ...reportedShutdown(machine, now)];
   if (!hasForecast(machine)) {
     if (machine.cause) return reported;
+    if (machine.paused) return [unknownFrom(now, "the machine is paused"), ...reported];
     const why = hasVerdict(machine.parent) ? "not computed yet" : beyond;
     return [unknownFrom(now, machine.held ? "the last verdict is held" : why), ...reported];
   }
