@@ -18,6 +18,7 @@ from kubernetes_asyncio.client import ApiClient
 
 from fivespot.runtime import errors
 from fivespot.runtime.clock import Clock, Offload
+from fivespot.runtime.thread_pool import Caller, current_caller
 
 from .auth import Access, Credentials, Load
 from .lines import LineStream
@@ -144,6 +145,8 @@ class _Exchange(LineStream):
         timeout = aiohttp.ClientTimeout(total=limits.total, connect=limits.connect, sock_read=limits.read)
         with self._translating_errors():
             headers, body = _content(request)
+            # aiohttp looks up names and proxies in threads, and those of the calling run may all hang.
+            caller = current_caller.set(Caller(_Exchange))
             try:
                 # aiohttp's limits do not cover the library's hook that refreshes a token.
                 async with asyncio.timeout(limits.total or limits.connect + limits.read) as self._sending:
@@ -154,11 +157,13 @@ class _Exchange(LineStream):
                         header_params={"Accept-Encoding": "gzip" if compress else "identity", **headers},
                         body=body,
                         auth_settings=["BearerToken"],
+                        _host=self._server,
                         _preload_content=False,
                         _request_timeout=timeout,
                     )
             finally:
                 self._sending = None
+                current_caller.reset(caller)
         # The library follows redirects. The page at their end must not pass for the answer to a write.
         head = response.history[0] if response.history else response
         self.status, self._has_length = head.status, response.content_length is not None
@@ -210,6 +215,8 @@ def _transport_error(error: Exception, server: str, *, answered: bool) -> errors
             return errors.ConnectDeadlineError(f"cannot reach {server}: no connection within the limit")
         case aiohttp.ClientHttpProxyError():
             return errors.ConnectError(f"cannot reach {server}: the proxy answers {error.status}")
+        case aiohttp.InvalidURL() | aiohttp.NonHttpUrlClientError():
+            return errors.ConnectError(f"cannot reach {server}: its URL or the proxy's is no http:// or https:// URL")
         case aiohttp.ClientConnectorError():
             return errors.ConnectError(f"cannot reach {server}: {cause}")
         case TimeoutError():

@@ -126,7 +126,7 @@ async def connect(
     The configuration is, in this order: ``kubeconfig``, ``$KUBECONFIG``, the pod's ServiceAccount, ``~/.kube/config``.
 
     Reads kubeconfigs off the event loop and runs their plugins; sends no request yet (see :meth:`Connection.check`).
-    Cancelling it kills a running plugin instead of waiting for it.
+    Cancelling it does not wait for a running plugin, which fivespot's own client kills.
 
     :param context: of the kubeconfig; with one, the pod's ServiceAccount is not considered.
     :param user_agent: the default is ``fivespot/`` and the version.
@@ -165,9 +165,9 @@ async def connect(
         from . import api_client_logins, api_client_transport  # noqa: PLC0415 - kubernetes_asyncio takes 38 MiB
 
         if client == "kubernetes-asyncio":
-            logins = api_client_logins.LibraryLogins(user_agent)
+            logins = api_client_logins.LibraryLogins(user_agent, environ)
             load, in_cluster = await select(logins.from_kubeconfig)
-            load = functools.partial(logins.from_pod, load, environ) if in_cluster else load
+            load = functools.partial(logins.from_pod, load) if in_cluster else load
         elif kubeconfig or context:
             raise ConfigError("client: the program's own ApiClient chooses the cluster; name no kubeconfig or context")
         else:

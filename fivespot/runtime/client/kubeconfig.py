@@ -266,7 +266,8 @@ def _credentials(user: Mapping[str, Any]) -> dict[str, Any]:
         chosen.pop("exec", None)
     provider = chosen.get("auth-provider")
     if provider and (not isinstance(provider, dict) or provider.get("name") != "oidc"):
-        raise ConfigError("auth-provider: oidc is the only one that is supported; use an exec plugin")
+        remedy = "use an exec plugin, or for gcp run the manager with --client kubernetes-asyncio"
+        raise ConfigError(f"auth-provider: oidc is the only one that is supported; {remedy}")
     return chosen
 
 

@@ -1,13 +1,17 @@
 """Connections on kubernetes_asyncio: its logins, their renewal, and a program's own ApiClient."""
 
+import asyncio
 import json
 import os
+import threading
 from datetime import timedelta
 
 import pytest
 from kubernetes_asyncio.client import ApiClient, Configuration
 
-from fivespot.runtime import ConfigError, connect
+from fivespot.runtime import ConfigError, Key, connect
+from fivespot.runtime.blocking_calls import install_executor
+from fivespot.runtime.thread_pool import Caller, ThreadBound, current_caller
 from support.faulty_servers import ManualClock, serving
 from unit.runtime.client.connections import GET
 from unit.runtime.client.logins import CA, Pki, accept, config, plugin, write
@@ -85,6 +89,19 @@ async def test_a_plugin_runs_again_before_its_token_expires(wire, tmp_path):
     assert tokens(wire) == ["old", "new"]
 
 
+@pytest.mark.parametrize("nothing", [{}, {"token": ""}])
+async def test_a_plugin_that_once_returns_nothing_is_asked_again(wire, tmp_path, nothing):
+    clock = ManualClock()
+    user = plugin(tmp_path, {"token": "old", "expirationTimestamp": clock.now().isoformat()})
+    path = write(tmp_path / "k", config(wire.url, user, **CA))
+    async with await connect(client=LIBRARY, kubeconfig=str(path), clock=clock) as connection:
+        for status in (nothing, {"token": "new"}):
+            plugin(tmp_path, status)
+            clock.advance(60)
+            await connection.check()
+    assert tokens(wire) == ["old", "new"]
+
+
 async def test_a_renewed_certificate_is_presented(wire, pki, tmp_path):
     async def only_new(exchange):
         subject = dict(part[0] for part in exchange.writer.get_extra_info("peercert")["subject"])
@@ -135,10 +152,10 @@ async def test_no_token_is_sent_without_tls(tmp_path):
     assert tokens(wire) == [""]
 
 
-async def test_the_proxy_of_the_environment_is_asked_and_its_password_is_in_no_error(wire, tmp_path, monkeypatch):
-    path = write(tmp_path / "k", config(wire.url, {"token": "one"}, **CA))
+async def test_the_proxy_of_the_environment_is_asked_and_its_password_is_in_no_error(pki, tmp_path, monkeypatch):
+    path = write(tmp_path / "k", config("https://cluster.invalid", {"token": "one"}, **CA))
     async with serving(lambda exchange: exchange.answer(407)) as proxy:
-        monkeypatch.setenv("HTTPS_PROXY", proxy.url.replace("//", "//me:top-secret@"))
+        monkeypatch.setenv("HTTPS_PROXY", proxy.url.replace("http://", "me:top-secret@"))
         async with await connect(client=LIBRARY, kubeconfig=str(path)) as connection:
             with pytest.raises(ConfigError, match="407") as refusal:
                 await connection.check()
@@ -161,6 +178,23 @@ async def test_a_given_client_sends_its_own_headers_and_stays_open():
             async with await connect(client=api) as connection:
                 await connection.check()
     assert [exchange.headers["x-team"] for exchange in wire.seen] == ["blue", "blue"]
+
+
+async def test_a_request_does_not_wait_for_the_threads_of_its_run():
+    install_executor()
+    current_caller.set(Caller("runs", Key("default", "a"), ThreadBound("notes", size=1)))
+    answered = threading.Event()
+    hung = asyncio.get_running_loop().run_in_executor(None, answered.wait)
+    try:
+        async with (
+            serving(accept) as wire,
+            await connect(client=lambda: ApiClient(Configuration(f"{wire.url}/"))) as made,
+        ):
+            await made.check()
+    finally:
+        answered.set()
+        await hung
+    assert wire.seen[0].target == "/version"
 
 
 async def test_a_function_makes_a_new_client_after_each_refusal_and_the_old_ones_are_closed():
