@@ -60,10 +60,12 @@ class Rights:
             self._asked.add((seen.group, seen.resource, "patch"))
         elif "apply-patch" in request.header("content-type") and "/" not in seen.resource:
             self._asked.add((seen.group, seen.resource, "create"))
-            if self._roles is not None and (await handler(ApiRequest("GET", request.path))).status == 404:
-                needed.append(replace(seen, verb="create"))
+            creation = replace(seen, verb="create")
+            # Only where the answer matters, because the server's middleware sees this request too.
+            if not self._allowed(creation) and (await handler(ApiRequest("GET", request.path))).status == 404:
+                needed.append(creation)
         for each in needed:
-            if self._roles is not None and not any(_allows(role, each) for role in self._roles):
+            if not self._allowed(each):
                 return self._refusal(each)
         token = authorizer.set(partial(self._may, seen))
         try:
@@ -74,9 +76,10 @@ class Rights:
     def _may(self, write: RequestInfo, access: Access) -> bool:
         """Note a right that a write needs where OwnerReferencesPermissionEnforcement is on, and say if it is given."""
         self._asked.add((access.group, access.resource, access.verb))
-        if self._roles is None or not self._owner_rights:
-            return True
-        return any(_allows(role, replace(write, **access._asdict())) for role in self._roles)
+        return not self._owner_rights or self._allowed(replace(write, **access._asdict()))
+
+    def _allowed(self, seen: RequestInfo) -> bool:
+        return self._roles is None or any(_allows(role, seen) for role in self._roles)
 
     def role(self) -> dict[str, Any]:
         """Build the ClusterRole that allows every request so far."""
@@ -107,9 +110,9 @@ def _allows(role: Manifest, seen: RequestInfo) -> bool:
     subresource = seen.resource.partition("/")[2]
     resources = {"*", seen.resource, f"*/{subresource}"}
     return any(
-        {"*", seen.verb} & set(rule.get("verbs", ()))
-        and {"*", seen.group} & set(rule.get("apiGroups", ()))
-        and resources & set(rule.get("resources", ()))
+        not resources.isdisjoint(rule.get("resources", ()))
+        and not {"*", seen.group}.isdisjoint(rule.get("apiGroups", ()))
+        and not {"*", seen.verb}.isdisjoint(rule.get("verbs", ()))
         and seen.name in (rule.get("resourceNames") or (seen.name,))
         for rule in role.get("rules") or ()
     )
