@@ -70,6 +70,7 @@ spec:
 # What the fleet's account may do to targets, apart from scaling them: write objects that a ScheduledCapacity of their name
 # controls, and of all others only the autoscaler's two annotations. A restored target, which has both marks and no
 # controller, can be given another ScheduledCapacity of its name than the recorded one, in the write that sizes it.
+# Its spec can also change without that: on OpenShift a new owner needs the right to delete, and a hand-back cannot wait.
 # Groups of --capacity-groups belong in the list below.
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
@@ -104,10 +105,13 @@ spec:
       expression: object.metadata.?ownerReferences.orValue([])
     - name: oldOwners
       expression: variables.judged.metadata.?ownerReferences.orValue([])
-    - name: adopts
+    - name: restored
       expression: >-
         ['5spot.finos.org/template-hash', '5spot.finos.org/scheduled-capacity-uid'].all(key, key in variables.oldAnnotations)
         && !variables.oldOwners.exists(owner, owner.?controller.orValue(false))
+    - name: adopts
+      expression: >-
+        variables.restored
         && size(variables.owners) == size(variables.oldOwners) + 1
         && variables.oldOwners.all(owner, owner in variables.owners)
         && variables.owners.exists(owner, owner.apiVersion.startsWith('5spot.finos.org/') && owner.kind == 'ScheduledCapacity'
@@ -123,7 +127,7 @@ spec:
       reason: Forbidden
     - expression: >-
         request.operation == 'CREATE' || variables.owned || variables.adopts
-        || (object.?spec == oldObject.?spec
+        || ((variables.restored || object.?spec == oldObject.?spec)
         && object.metadata.?labels == oldObject.metadata.?labels
         && variables.owners == variables.oldOwners
         && object.metadata.?finalizers == oldObject.metadata.?finalizers

@@ -33,23 +33,33 @@ def refusal(write, *arguments, **options):
     return ""
 
 
-@pytest.fixture(scope="module")
-def plane(module_control_plane):
+def installed(start, **options):
     kinds = [pool_crd(POOLS), pool_crd(VM_POOLS, scale=False), provider_crd("Tide")]
-    plane = module_control_plane(crds=[*read_crds(MANIFESTS / "crds"), *kinds], audit=False)
-    # In the order of the file, in which the policy that `fleet` waits for comes last.
+    plane = start(crds=[*read_crds(MANIFESTS / "crds"), *kinds], audit=False, **options)
+    # In the order of the file, in which the policy that `as_fleet` waits for comes last.
     plane.kubectl("apply", "--server-side", "-f", str(MANIFESTS / "admission" / "capacity-policies.yaml"))
     install(plane)
     return plane
 
 
-@pytest.fixture(scope="module")
-def fleet(plane):
+@contextlib.contextmanager
+def as_fleet(plane):
     """A client with the fleet's account, once the policies are in force."""
     with Api(
         plane.url, ca_file=plane.ca_file, token=plane.service_account_token(SYSTEM_NAMESPACE, FLEET_ACCOUNT)
     ) as api:
         eventually(lambda: "creates only" in refusal(api.create, pool(of=VM_POOLS), dry_run=True), what="the policy")
+        yield api
+
+
+@pytest.fixture(scope="module")
+def plane(module_control_plane):
+    return installed(module_control_plane)
+
+
+@pytest.fixture(scope="module")
+def fleet(plane):
+    with as_fleet(plane) as api:
         yield api
 
 
@@ -150,7 +160,32 @@ def test_the_account_adopts_a_restored_target_and_no_other(plane, fleet, namespa
         adopt(),
     ]
     assert all("changes nothing" in each for each in refusals), refusals
+    resized = {"spec": {"replicas": 3}}
+    assert "changes nothing" in refusal(fleet.patch, *VM_POOL, "controlled", namespace, resized)
+    assert "changes nothing" in refusal(fleet.patch, *VM_POOL, "unmarked", namespace, resized)
+    assert refusal(fleet.patch, *VM_POOL, "pool", namespace, resized) == ""
     assert adopt(ours) == ""
+
+
+@pytest.mark.contract("E2.1")
+def test_a_restored_target_is_handed_back_where_owner_references_need_rights(own_control_plane):
+    plane = installed(
+        own_control_plane, apiserver_arguments=["--enable-admission-plugins=OwnerReferencesPermissionEnforcement"]
+    )
+    api, namespace = plane.api, make_namespace(plane.api, "tenant")
+    ProviderKind(api, "Tide").create(namespace, "tide", active=True)
+    api.create(owning("own", namespace))
+
+    def target():
+        return api.find(*VM_POOL, "own", namespace)
+
+    with as_fleet(plane), ManagerProcess(plane, "--controllers=scheduledcapacity", account=FLEET_ACCOUNT):
+        eventually(target, 30, what="the target")
+        restored = {"ownerReferences": None, "annotations": {names.ANNOTATION_CAPACITY_UID: "earlier"}}
+        assert api.patch(*VM_POOL, "own", namespace, {"metadata": restored})["spec"]["size"]["warm"] == 5
+        api.patch(*CAPACITY, "own", namespace, {"spec": {"enabled": False}})
+        eventually(lambda: target()["spec"]["size"]["warm"] == 0, 30, what="the hand-back")
+    assert "ownerReferences" not in target()["metadata"]
 
 
 @pytest.mark.parametrize(

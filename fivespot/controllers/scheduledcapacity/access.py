@@ -36,6 +36,7 @@ from .target import (
     Target,
     Unusable,
     declares_ready,
+    number_patch,
     owned_body,
     range_annotations,
     read_owned,
@@ -49,6 +50,8 @@ _COUNT_READY: Final = (names.CLUSTER_API_GROUP, "apps", "")
 """Groups whose scalable kinds all have ``status.readyReplicas``."""
 _NO_REPLICAS: Final = "the spec replicas field"
 """From the API server's only sign of a scale without a number: an internal error."""
+_NEEDS_DELETE: Final = "cannot set an ownerRef"
+"""From the refusal by OwnerReferencesPermissionEnforcement, which has no reason of its own."""
 _GRANT: Final = "an administrator can grant it with the chart's fleet.scaleTargets or fleet.capacityGroups"
 
 
@@ -105,7 +108,7 @@ class TargetAccess:
         resource, head = await self._resource(snapshot.head, snapshot.spec), snapshot.target.head
         try:
             if snapshot.spec.target is not None:
-                return await self._apply(resource, snapshot, head, plan.value)
+                return await self._apply(resource, snapshot, head, plan)
             assert head is not None
             key = Key(head.namespace, head.name)
             if plan.share:
@@ -130,14 +133,20 @@ class TargetAccess:
             return Unusable(CapacityReason.TARGET_NOT_WRITABLE, str(error))
         return head.uid
 
-    async def _apply(self, resource: Resource, snapshot: Snapshot, head: Head | None, value: int) -> str:
-        body, key = owned_body(snapshot.spec, snapshot.head, value), Key(snapshot.head.namespace, snapshot.head.name)
+    async def _apply(self, resource: Resource, snapshot: Snapshot, head: Head | None, plan: Plan) -> str | Unusable:
+        body = owned_body(snapshot.spec, snapshot.head, plan.value)
+        key = Key(snapshot.head.namespace, snapshot.head.name)
         if head is not None and head.controller is None:
-            # The admission policy allows no other change until the target is ours. An apply by our usual field manager
+            # The admission policy protects the marks until the target is ours. An apply by our usual field manager
             # would remove the fields that it leaves out.
             metadata = {"uid": head.uid, "resourceVersion": str(head.version)}
             owned = {"metadata": metadata | {"ownerReferences": body["metadata"]["ownerReferences"]}}
-            head = (await self._client.apply(resource, key, owned, field_manager=_ADOPTER)).head
+            try:
+                head = (await self._client.apply(resource, key, owned, field_manager=_ADOPTER)).head
+            except ForbiddenError as error:
+                if _NEEDS_DELETE not in str(error):
+                    raise
+                return await self._hand_back_unadopted(resource, snapshot, head, plan)
         # With version "1" the apply can only create: a creation ignores the version, and an object that somebody has
         # created meanwhile has another, which is a conflict.
         body["metadata"] |= (
@@ -148,6 +157,23 @@ class TargetAccess:
         except ApiError as error:
             # B4.8: the server quotes values, and a template may hold credentials.
             raise conceal(error, body) from None
+
+    async def _hand_back_unadopted(
+        self, resource: Resource, snapshot: Snapshot, head: Head, plan: Plan
+    ) -> str | Unusable:
+        """Scale a restored target down (E2.1). It is not lent again, because it would outlive its capacity."""
+        if plan.up or not plan.changes:
+            problem = (
+                f"the restored {snapshot.target_name} is only scaled down until it is adopted; for that, this cluster "
+                f"requires that an administrator grants the manager delete on {resource.qualified}"
+            )
+            return Unusable(CapacityReason.TARGET_NOT_WRITABLE, problem)
+        patch = merge_patch(number_patch(snapshot.spec, plan.value), head)
+        try:
+            await self._client.patch(resource, Key(head.namespace, head.name), patch, field_manager=FIELD_MANAGER)
+        except ApiError as error:
+            raise conceal(error, owned_body(snapshot.spec, snapshot.head, plan.value)) from None
+        return head.uid
 
     async def _counts_ready(self, resource: Resource) -> bool:
         if resource.group not in _COUNT_READY and resource not in self._declares_ready:

@@ -164,6 +164,11 @@ def owned_body(spec: ScheduledCapacitySpec, owner: Head, value: int) -> dict[str
     return {"metadata": metadata, "spec": _with(spec.template, _field(spec), value)}
 
 
+def number_patch(spec: ScheduledCapacitySpec, value: int) -> dict[str, Any]:
+    """Build the merge patch that sets only the number of an owned target."""
+    return {"spec": _with({}, _field(spec), value)}
+
+
 def _scaled_by(body: Mapping[str, Any], annotations: Mapping[str, str], *, ranges: bool) -> str:
     for key in (_MIN_SIZE, _MAX_SIZE) if ranges else ():
         if other_manager := _declared_by(body, ("metadata", "annotations", key), annotations):
