@@ -30,7 +30,7 @@ from controlplane import (
 from controlplane.versions import NO_PROGRAMS
 from fivespot.testing.virtual_time import VirtualTimeLoop
 from harness import ManagerProcess, install
-from support import make_namespace, no_skips
+from support import make_namespace, no_skips, shipped_roles
 from support.busy_machine import PatientLoop, overload
 from support.cluster import empty_namespace
 from support.collect_once import CollectOnce
@@ -71,6 +71,7 @@ def pytest_addoption(parser: pytest.Parser) -> None:
 def pytest_configure(config: pytest.Config) -> None:
     """Register this repository's plugins."""
     gc.set_threshold(_COLLECT_AFTER)
+    shipped_roles.enforce()
     config.pluginmanager.register(Selection(), "selection")
     config.pluginmanager.register(CollectOnce(config))
     if count := config.getoption("--slowest-files"):

@@ -4,7 +4,7 @@
 this list. Those that need real time are not run, since they may pass by chance; of a file that is listed as a whole the
 first test is enough.
 
-The server in memory stores roles and enforces none, so only the real server shows that a role is sufficient.
+The server in memory enforces the shipped roles (``support/shipped_roles.py``), but none that a test stores or edits.
 """
 
 from __future__ import annotations

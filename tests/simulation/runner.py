@@ -19,6 +19,7 @@ from simulation.hostile_day import HostileDay
 from simulation.life_day import LifeDay
 from simulation.random_day import RandomDay
 from simulation.truth_day import TruthDay
+from support import shipped_roles
 
 __all__ = [
     "TEST_SEEDS",
@@ -31,6 +32,9 @@ __all__ = [
     "run_day",
     "start_worker",
 ]
+
+# On import, so that it holds in the command, in the proofs and in each of their workers.
+shipped_roles.enforce()
 
 Day: TypeAlias = RandomDay | HandbackDay | LifeDay | TruthDay
 

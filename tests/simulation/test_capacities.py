@@ -27,6 +27,7 @@ from support.capacities import MAX_SIZE, MIN_SIZE, POOLS, RANGES, VM_POOLS, owni
 from support.machines import machine
 from support.pools import TIDES, replicas_of, running, shown, world
 from support.rig import is_deleting
+from support.shipped_roles import allow_adopting, allow_creating, allow_scaling
 from support.sweeps import one_then_long
 
 pytestmark = pytest.mark.virtual_time
@@ -131,6 +132,7 @@ async def test_a_missing_count_of_ready_replicas_is_0_if_the_kind_has_the_field(
     schema = definition["spec"]["versions"][0]["schema"]["openAPIV3Schema"]
     schema["properties"]["status"] = {"type": "object", "properties": fields}
     async with world(scaling(of=racks)) as rig:
+        allow_scaling(rig.cluster, racks)
         await rig.cluster.install(definition)
         rig.api.create(pool(of=racks))
         await asyncio.sleep(1)
@@ -425,6 +427,7 @@ async def test_the_hours_of_a_target_with_two_capacities_count_once():
 async def test_of_two_capacities_the_one_to_delete_is_not_the_owner_of_the_target():
     own = owning("farm", of=POOLS, capacity={"field": "replicas", "activeValue": 4})
     async with world(own) as rig, rig.cluster.manager(partial(build, groups=[POOLS.group])):
+        allow_creating(rig.cluster, POOLS.group)
         await asyncio.sleep(5)
         rig.api.create(scaling("spare", target="farm"))
         await asyncio.sleep(1)
@@ -495,6 +498,7 @@ async def test_an_owned_target_follows_its_template_waits_for_its_counter_and_go
 )
 async def test_a_restored_target_is_adopted_and_one_that_was_let_go_is_not(recorded, controlled, adopted):
     async with running(owning()) as rig:
+        allow_adopting(rig.cluster, VM_POOLS)
         own, other = [rig.of(each).get()["metadata"]["uid"] for each in (SCHEDULED_CAPACITIES, POOLS)]
         owner = {"apiVersion": POOLS.api_version, "kind": POOLS.kind, "name": "pool", "uid": other, "controller": True}
         marks = {names.ANNOTATION_CAPACITY_UID: own if recorded == "own" else recorded}
@@ -506,6 +510,35 @@ async def test_a_restored_target_is_adopted_and_one_that_was_let_go_is_not(recor
         await asyncio.sleep(1)
         assert rig.of(VM_POOLS).get()["spec"]["size"]["warm"] == (0 if adopted else 5)
         assert rig.status["phase"] == ("Terminated" if adopted else "Pending")
+
+
+@pytest.mark.contract("E2.1")
+async def test_a_restored_target_that_may_not_be_adopted_is_handed_back_and_not_lent_until_it_may():
+    async with world(owning()) as rig:
+        target = rig.of(VM_POOLS)
+        async with rig.manager():
+            await asyncio.sleep(5)
+        lent = target.get()["spec"]
+        # A restore drops owner references, and gives the capacity a new uid.
+        target.patch(metadata={"ownerReferences": None})
+        rig.delete()
+        rig.api.create(owning())
+        async with rig.manager():
+            await asyncio.sleep(POLL)
+            assert (target.get()["spec"], shown(rig)) == (lent, ("Pending", "TargetNotWritable"))
+            for active in (False, True):
+                rig.active(active)
+                await asyncio.sleep(1)
+                assert target.get()["spec"] == lent | {"size": lent["size"] | {"warm": 0}}
+                await asyncio.sleep(POLL)
+                assert shown(rig) == ("Pending", "TargetNotWritable")
+                assert VM_POOLS.qualified in rig.status["message"]
+            allow_adopting(rig.cluster, VM_POOLS)
+            await asyncio.sleep(POLL)
+            assert (target.get()["spec"], rig.status["phase"]) == (lent, "Active")
+        rig.delete()
+        await asyncio.sleep(1)
+        assert target.find() is None
 
 
 @pytest.mark.contract("E2.1")
@@ -556,6 +589,7 @@ async def test_a_late_write_of_an_owned_target_does_not_reach_an_object_that_som
 )
 async def test_a_target_that_cannot_be_used_is_reported_and_not_touched(capacity, reason):
     async with running() as rig:
+        allow_scaling(rig.cluster, VM_POOLS)
         rig.api.create(pool("taken", of=VM_POOLS))
         await asyncio.sleep(1)
         before = rig.of(VM_POOLS, "taken").get()
@@ -569,6 +603,7 @@ async def test_a_target_that_cannot_be_used_is_reported_and_not_touched(capacity
 async def test_a_kind_whose_guessed_resource_is_another_kinds_is_not_scaled():
     secret, decoy = Resource("example.com", "v1", "proxies", "Proxy"), Resource("example.com", "v1", "proxys", "Decoy")
     async with world(scaling(of=secret)) as rig:
+        allow_scaling(rig.cluster, secret)
         await rig.cluster.install(pool_crd(secret), pool_crd(decoy))
         rig.api.create(pool(of=secret))
         await asyncio.sleep(1)

@@ -56,7 +56,6 @@ class Post:
         manager = self.cluster.manager(
             name="messages",
             setup=lambda manager: add_messages(manager, settings, self, namespace=SYSTEM_NAMESPACE, contact="desk 12"),
-            roles=[body for body in SHIPPED if "rules" in body],
             **options,
         )
         self.running = await self._stack.enter_async_context(manager)

@@ -63,7 +63,7 @@ def may_not_write_events(api: Api) -> None:
 
 
 def grant(api: Api, bodies: Iterable[dict[str, Any]]) -> list[dict[str, Any]]:
-    """Create accounts with their roles; what was created. In memory there are no roles: every account may do all.
+    """Create accounts with their roles; what was created. In memory they get no roles, and may do everything.
 
     Returns once the permissions are effective, so that no Forbidden appears in the audit log.
     """

@@ -1,7 +1,7 @@
 """The server in memory behind TLS on a port, in real time: for clients, kubectl and managers that are processes.
 
-It has the interface of :class:`controlplane.ControlPlane`, including credentials, which are not verified. There is no
-RBAC: ServiceAccounts may do everything and users nothing.
+It has the interface of :class:`controlplane.ControlPlane`, including credentials, which are not verified. Stored roles
+have no effect: the shipped ServiceAccounts have the shipped roles, other accounts may do everything, and users nothing.
 """
 
 from __future__ import annotations
@@ -13,6 +13,7 @@ import tempfile
 import threading
 from collections.abc import Callable, Coroutine, Iterable
 from datetime import UTC, datetime
+from functools import partial
 from pathlib import Path
 from types import SimpleNamespace
 from typing import Any, Self, TypeVar
@@ -27,6 +28,7 @@ from fivespot.testing.faults import HalfOpen, RequestInfo
 from harness import MANIFESTS, SERVICE_ACCOUNT, SYSTEM_NAMESPACE
 from harness.wait import eventually
 from support.busy_machine import HANG_SECONDS
+from support.shipped_roles import shipped_accounts
 
 from .audit import Audit
 from .plane import RealOnly, definitions, kubectl_binary
@@ -79,6 +81,7 @@ class ServedControlPlane:
         self.credentials = Credentials(self.folder / "pki")
         self._users = {token: name for name, token in self.credentials.tokens.items()}
         self._people: set[str] = set()
+        self._accounts = shipped_accounts()
         self.audit_log = Audit(lambda: datetime.now(UTC), self._user)
         self.request_faults = RequestFaults(self._user)
         self._loop = asyncio.new_event_loop()
@@ -238,7 +241,8 @@ class ServedControlPlane:
         async def go_on(request: ApiRequest) -> ApiResponse:
             if user in self._people and RequestInfo.of(request).verb:
                 return await forbidden(user).apply(request, handler)
-            return await self.request_faults(request, handler)
+            rights = self._accounts.get(user)
+            return await self.request_faults(request, partial(rights.guard, handler) if rights else handler)
 
         return await self.audit_log.note(request, go_on)
 
