@@ -49,6 +49,7 @@ from fivespot.runtime.client.requests import delete_request
 from fivespot.runtime.manager.leader_gate import LeaderGate
 from fivespot.runtime.manager.lease import Candidate
 from fivespot.runtime.objects import replace, rfc3339
+from support.shipped_roles import allow_mutant_to_delete
 
 from .invariants import Invariant
 
@@ -236,6 +237,7 @@ def spec_is_edited(patch: pytest.MonkeyPatch) -> None:
 
 def schedules_are_deleted_too(patch: pytest.MonkeyPatch) -> None:
     switches = Resource(names.PROVIDER_GROUP, names.PROVIDER_VERSION, "manualschedules", "ManualSchedule")
+    allow_mutant_to_delete(patch, switches)
 
     async def remove_both(client: Client, resource: Resource, obj: Any, finalizer: str) -> Any:
         found = await client.get(switches, obj.key)

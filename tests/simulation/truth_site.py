@@ -38,6 +38,7 @@ from fivespot.ui import TokenViewers, UiSettings, WebUi
 from fivespot.views.leaders import CLUSTER_API_LEASE, MANAGER_LEASE
 from harness.manager import MANIFESTS
 from support.rare_timers import RARE_CLOCK_CHECKS
+from support.shipped_roles import allow_viewing
 
 from .truth_plan import ADDRESSES, CLUSTER_API_DOWN, COPY, HOST, MANAGER_DOWN, ZONE
 
@@ -99,6 +100,7 @@ class Site:
         await self.cluster.install(scheduledmachineset.definition())
         await self.system.add_cluster("default")
         await self.start(MANAGER_DOWN)
+        allow_viewing(self.cluster, "fleet")
         self._fleet = (await self._stack.enter_async_context(self.cluster.manager(sets.build, name="fleet"))).manager
         self._machines, self._nodes = map(self._fleet.context.cache.informer, (MACHINES, NODES))
         for lease in _LEASES.values():

@@ -17,7 +17,7 @@ from __future__ import annotations
 import re
 from collections import defaultdict
 from functools import cache, wraps
-from typing import Any
+from typing import TYPE_CHECKING, Any
 from weakref import WeakKeyDictionary
 
 import yaml
@@ -29,6 +29,9 @@ from fivespot.runtime import Controller, ElectionSettings, Manager, Resource
 from fivespot.testing.cluster import EmbeddedCluster, RunningManager
 from fivespot.testing.cluster.rights import Rights
 from harness import MANIFESTS
+
+if TYPE_CHECKING:
+    import pytest
 
 Json = dict[str, Any]
 
@@ -97,6 +100,17 @@ def allow_creating(cluster: EmbeddedCluster, group: str) -> None:
 def allow_adopting(cluster: EmbeddedCluster, kind: Resource) -> None:
     """Let the default manager change the owners of targets, as it may where owner references need no rights."""
     _grant(cluster, "manager", [_role(kind.group, [kind.plural], "delete")])
+
+
+def allow_viewing(cluster: EmbeddedCluster, name: str) -> None:
+    """Let a manager read everything, because a test borrows its cache for the page or for ``top``."""
+    _grant(cluster, name, [_role("*", ["*"], "get", "list", "watch")])
+
+
+def allow_mutant_to_delete(patch: pytest.MonkeyPatch, kind: Resource) -> None:
+    """Let a mutant of the machine controller delete a further kind. The checker sees only writes that are allowed."""
+    shipped, further = roles_of, [_role(kind.group, [kind.plural], "get", "delete")]
+    patch.setattr(f"{__name__}.roles_of", lambda name: shipped(name) + (further if name == "scheduledmachine" else []))
 
 
 # Enforcement ---------------------------------------------------------------------------------------------------------

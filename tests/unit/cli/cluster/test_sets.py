@@ -14,6 +14,7 @@ from fivespot.controllers.scheduledmachineset import SETS, build
 from fivespot.lending.kinds import LENDABLE
 from support.fleet import SWITCHES
 from support.lab import hosts, template
+from support.shipped_roles import allow_viewing
 
 
 @pytest.fixture(scope="module")
@@ -71,6 +72,7 @@ def test_hosts_with_a_problem_are_named_and_come_first(fleet, rig):
     assert [each["name"] for each in branch["children"]] == ["web", "b", "a"]
     assert findings(rig) == {"MemberNameTaken", "MachineFailed"}
 
+    allow_viewing(rig.cluster, "fleet")
     board = Board(lambda *_: None, str)
     informers = BoardInformers(board, fleet.manager.context.cache, rig.namespace)
     rig.do(informers.discover(Session(rig.cluster.connect("top"))))
