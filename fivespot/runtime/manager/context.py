@@ -33,6 +33,8 @@ class ControllerSettings:
     :param namespaces: the namespaces to work in, at least one; None for all.
     :param dry_run: decide, but write nothing.
     :param instance: name of this process in events and metrics.
+    :param force_finalizer_on_timeout: deprecated, as are ``capi_version`` and ``max_deletions_per_minute``; use
+        ``MachineSettings``.
     """
 
     namespaces: tuple[str, ...] | None = None
