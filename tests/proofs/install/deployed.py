@@ -30,8 +30,8 @@ from .helm_release import REPOSITORY, helm_upgrade, import_image, ready_pods
 from .lent_host import MACHINE, LentHost, until
 
 _WITHOUT_GUARD = "0.4.0"
-_PREVIOUS = "0.8.0"
-_COMMITS = {_WITHOUT_GUARD: "92c886a", _PREVIOUS: "9ca248c6"}
+_PREVIOUS = "0.9.0"
+_COMMITS = {_WITHOUT_GUARD: "92c886a", _PREVIOUS: "cfe34b75"}
 _SERVER = f"https://{SERVICE_ADDRESS}:443"
 _ACCESS = "lending"
 """The name of the account with which the manager reaches the workload cluster, and of its kubeconfig's Secret."""
