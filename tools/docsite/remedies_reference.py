@@ -17,6 +17,7 @@ from .printed_texts import UNKNOWN, arguments_of, is_telling, tidied
 _SUBSTITUTION = re.compile(r"\$\([^()\n]*\)|\$\{[^{}\n]*\}|\$\w+")
 _REFUSAL = re.compile(r'\brefuse(?:_or_warn)? "([^"]*)"[\s\\]+"([^"]*)"')
 _HEADER = ("It says", "What to do")
+_PRINTED = "That depends on your cluster, so follow the remedy that `fivespot doctor` prints."
 
 
 def remedies_reference() -> Iterator[str]:
@@ -25,7 +26,7 @@ def remedies_reference() -> Iterator[str]:
     refusals = ((*refusal, str(status)) for status, refusal in REFUSALS.items())
     yield from _section("The guard refuses a join", (*_HEADER, "Exit status"), refusals)
     yield from _section("The playbook refuses a server", _HEADER, _script_refusals())
-    found = ((problem, advice, code) for code, problem, advice in findings())
+    found = ((problem, _PRINTED if advice == UNKNOWN else advice, code) for code, problem, advice in findings())
     yield from _section("Findings of doctor", (*_HEADER, "Code"), found)
     yield from _list("The API server refuses an object", _validation_messages(list(definitions())))
     invalid = arguments_of({"GrammarError", "SpecError"}, ROOT / "fivespot/providers", ROOT / "fivespot/schedule")
