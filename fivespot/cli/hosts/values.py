@@ -98,9 +98,11 @@ def cell_warnings(cells: Sequence[Cell], type_: str) -> Iterator[tuple[list[int]
         if malformed := [cell.line for cell in no_ips if not _HOST_NAME.fullmatch(cell.text)]:
             remedy = "give a port or a user a column of its own, such as infrastructure.port"
             yield malformed, f"is neither an IP address nor a host name, and is used as it is; {remedy}"
-        named = [cell.line for cell in no_ips if _HOST_NAME.fullmatch(cell.text)]
-        if 0 < 2 * len(named) <= len(cells):
-            yield named, "is no IP address, unlike the others, and is taken for a host name"
+        named = [cell for cell in no_ips if _HOST_NAME.fullmatch(cell.text)]
+        # Beside any IP address, a single word such as DHCP is more likely a remark than a host name.
+        odd = named if 2 * len(named) <= len(cells) else [cell for cell in named if "." not in cell.text]
+        if odd and len(no_ips) < len(cells):
+            yield [cell.line for cell in odd], "is no IP address, unlike others, and is taken for a host name"
     elif type_ in ("text", "names", "schedule"):
         for sign, why in _SUSPICIOUS:
             if lines := [c.line for c in cells if sign.fullmatch(c.text) and not isinstance(c.text, Text)]:

@@ -345,6 +345,15 @@ def test_a_value_that_is_probably_not_meant_is_named(field, usual, odd):
     assert re.findall(r"warning: .*(lines? [-0-9]+)", said) == ["line 3"]
 
 
+@pytest.mark.parametrize(
+    ("addresses", "named"),
+    [("192.0.2.1 DHCP tbd", True), ("192.0.2.1 b.example.com c.example.com", False), ("ash elm oak", False)],
+)
+def test_single_words_beside_an_ip_address_are_named_even_if_they_are_the_majority(addresses, named):
+    rows = "".join(f"host-{number},{address}\n" for number, address in enumerate(addresses.split()))
+    assert ("warning" in run("hosts", "-", given=f"name,infrastructure.address\n{rows}").stderr) is named
+
+
 def test_hosts_that_lose_a_field_or_get_another_server_are_named(tmp_path):
     manifest = shutil.copy(EXAMPLE, tmp_path)
     before = "name,hostID,infrastructure.address\nash,S1,192.0.2.1\nelm,S2,192.0.2.2\noak,S3,192.0.2.3\n"
