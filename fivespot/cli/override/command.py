@@ -78,7 +78,7 @@ def set_override(
             _report(output, found, message, **facts, written=False)
             return
         warnings = (
-            await _manager_warning(session, found, now, shown_in),
+            await _outage_warning(session, found, now, shown_in),
             just_passed_warning(start, entry, now, typed_in),
             replacement_warning(found, entry, now, shown_in),
             await trading_warning(session, found, entry, now),
@@ -103,14 +103,16 @@ def set_override(
     _run(schedule, cluster, work)
 
 
-async def _manager_warning(session: Session, found: LiveSchedule, now: datetime, zone: Zone) -> str:
-    left = (await session.leaders(now)).manager_left
+async def _outage_warning(session: Session, found: LiveSchedule, now: datetime, zone: Zone) -> str:
+    left, cluster_api_left = await session.leaders(now)
     # Only a manager writes the status of a shipped kind, so a later report shows one with another Lease.
     reported = last_write(found.body, "status") if found.resource.kind in SHIPPED else None
     if left is not None and not (reported and reported > left + REPORT_TIMEOUT):
         cause = f"no manager has been running since {rfc3339(left)}"
     elif stale := summarize_schedule(found.resource.kind, Object.parse(msgspec.json.encode(found.body))).staleness(now):
         cause = f"its controller does not seem to run: {stale.message}"
+    elif cluster_api_left is not None:
+        cause = f"Cluster API has not been running since {rfc3339(cluster_api_left)}"
     else:
         return ""
     cause = in_one_zone(cause, lambda instant: f"{local(zone, instant):%a %Y-%m-%d %H:%M} {zone.name}")
@@ -150,7 +152,7 @@ def clear(schedule: str, *, names: tuple[str, ...], everything: bool, output: st
         remaining = [entry for entry in found.overrides if entry.name not in chosen]
         zone = await zone_for_output(session, [found.id])
         warnings = (
-            await _manager_warning(session, found, now, zone),
+            await _outage_warning(session, found, now, zone),
             await deadline_warning(session, found.id, earlier_close(found, remaining, now), now),
         )
         left = replace(await remove_entries(session.client, found, chosen), sources=found.sources)

@@ -113,6 +113,14 @@ def test_a_change_of_overrides_warns_only_if_no_manager_will_follow_it(lab, stop
         assert ("no manager" in lab.rig.json(line).get("warning", "")) is stopped
 
 
+def test_a_change_of_overrides_warns_while_cluster_api_does_not_run(lab):
+    lend(lab)
+    leave_lease(lab, CLUSTER_API_LEASE)
+    lab.until(2, "08:00")
+    for line in ("override set tbss/nights --on --for 3h", "override clear tbss/nights"):
+        assert "Cluster API" in lab.rig.json(line)["warning"]
+
+
 def test_without_a_lease_an_override_that_stays_unreported_shows_that_no_manager_runs(lab):
     lend(lab)
     lab.rig.do(lab.manager.kill())
