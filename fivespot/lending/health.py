@@ -145,7 +145,7 @@ def unreported_lateness(
         return None
     message = f"it was to be back by {rfc3339(deadline.gone_by)}, and no controller has reported that it is"
     if guard_knew:
-        message += "; its guard knew that time and should have freed it, which nothing confirms until a manager runs"
+        message += "; its guard knew that time and should have freed it"
     reason = HELD_PAST_CLOSE if held else HANDBACK_OVERDUE
     return Problem(Code.LATE, reason, message, deadline.gone_by, guard_knew=guard_knew)
 

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterable
+from itertools import groupby
 from typing import Final
 
 from fivespot.api import Reason
@@ -56,6 +58,14 @@ def problem_line(problem: Problem) -> str:
         # Its message has the word already.
         return plain(problem.message)
     return ": ".join(filter(None, (problem_word(problem), plain(problem.message))))
+
+
+def problems_line(problems: Iterable[Problem]) -> str:
+    """Join problems in one line, in which neighbours with the same word share it."""
+    parts = []
+    for _, (first, *others) in groupby(problems, problem_word):
+        parts += [problem_line(first), *(plain(each.message) for each in others)]
+    return "; ".join(parts)
 
 
 def shown_problems(health: Health) -> list[Problem]:

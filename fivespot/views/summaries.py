@@ -36,6 +36,7 @@ from fivespot.views.schedule_warnings import own_warnings, schedule_warnings, wa
 from fivespot.views.shown_problems import (
     problem_line,
     problem_word,
+    problems_line,
     server_to_check,
     shown_problems,
     with_changed_host_id,
@@ -252,7 +253,7 @@ class LendingSummary:
         if self.health.server_in_use and self.health.settled:
             message = f"its server is not back: {text_at(self.status.raw, 'serverInUseBy')} has it"
         if problems := shown_problems(self.health):
-            return "; ".join(filter(None, (*map(problem_line, problems), self.taken_back)))
+            return "; ".join(filter(None, (problems_line(problems), self.taken_back)))
         if self.taken_back:
             return message if self.status.message_reason == self.status.decided_by else f"{self.taken_back}; {message}"
         held = self.health.problem(Code.HELD)

@@ -21,7 +21,8 @@ SEE_MANAGER: Final = f"kubectl -n {names.SYSTEM_NAMESPACE} get deployments,pods,
 
 def blocker_remedies(evaluated: Evaluated, health: Health, blocker: Blocker | None) -> Iterator[Remedy]:
     """Yield the remedy for what blocks a machine, and the way to get its server back meanwhile."""
-    head, status = evaluated.snapshot.head, evaluated.shown
+    head, status, want = evaluated.snapshot.head, evaluated.shown, evaluated.plan.want
+    is_unreachable = whereabouts(status, health) is Whereabouts.UNREACHABLE
     if blocker is Blocker.MANAGER:
         yield Remedy("CheckManager", "find out why no manager acts, and start one", SEE_MANAGER)
     elif blocker is Blocker.CLUSTER_API and evaluated.surroundings.cluster_lost is not None:
@@ -32,18 +33,19 @@ def blocker_remedies(evaluated: Evaluated, health: Health, blocker: Blocker | No
         yield Remedy("CheckClusterAPI", "find out why Cluster API does not act, and start it", command)
     elif blocker is Blocker.DUPLICATE:
         yield edit_spec("EditSpec", "if one of the two is a mistake, correct its address and hostID or remove it", head)
-    elif whereabouts(status, health) is Whereabouts.UNREACHABLE:
+    elif is_unreachable:
         advice = "check its power and network; to see what its guard has done, run on the server"
         yield Remedy("CheckServer", advice, "fivespot-host status")
     elif blocker is Blocker.SERVER and health.problem(Code.BLOCKED):
-        command = f"kubectl -n {head.namespace} describe {MACHINES} {head.name}"
-        yield Remedy("DescribeMachine", f"{LOST_ADVICE}; to see what Cluster API reports", command)
-    is_asked_back = evaluated.plan.want.down and status.has_machine and not health.back
-    stays_lent = blocker in (Blocker.MANAGER, Blocker.CLUSTER_API) or (
-        blocker is Blocker.SERVER and health.problem(Code.BLOCKED)
-    )
+        advice = f"{LOST_ADVICE}; to see what Cluster API reports" if status.node else "see what the join waits for"
+        yield Remedy("DescribeMachine", advice, f"kubectl -n {head.namespace} describe {MACHINES} {head.name}")
+    is_asked_back = want.down and status.has_machine and not health.back
+    # The guard of an unreachable server keeps the deadline that it has heard, but knows of no order since.
+    is_cut_off = (status.node and health.problem(Code.BLOCKED)) or (is_unreachable and not want.by_schedule)
+    stays_lent = blocker in (Blocker.MANAGER, Blocker.CLUSTER_API) or (blocker is Blocker.SERVER and is_cut_off)
     stops = guard_stop_times(status, health, blocker)
     guard_has_acted = bool(stops) and all(stop is not None and stop <= evaluated.snapshot.now for stop in stops)
     if is_asked_back and stays_lent and health.guard is not None and not guard_has_acted:
-        advice = "to get the server back meanwhile, run on the server"
+        unseen = ", which shows here only once Cluster API acts" if blocker is Blocker.CLUSTER_API else ""
+        advice = f"to get the server back meanwhile{unseen}, run on the server"
         yield Remedy("TakeBack", advice, TAKE_BACK_COMMAND, always_shown=True)

@@ -128,10 +128,12 @@ def _overdue(facts: Circumstances, health: Health) -> Fact:
     if facts.running and not facts.status.node and not (facts.status.host and facts.status.host.unconfirmed_reason):
         return Fact(Claim.NOT_JOINED, words="is still to be")
     guard_was_due = any(stop is not None and stop <= facts.now for stop in _guard_times(facts, health))
-    surely_lent = facts.running and not (facts.stuck and guard_was_due)
+    take_back_is_unseen = facts.blocker is Blocker.CLUSTER_API and health.guard is not None
+    may_be_free = guard_was_due or take_back_is_unseen
+    surely_lent = facts.running and not (facts.stuck and may_be_free)
     if facts.blocker is Blocker.MANAGER and not surely_lent:
         return Fact(Claim.OVERDUE_UNREPORTED, due)
-    unsure = Claim.LATE_UNCONFIRMED if guard_was_due else Claim.LATE
+    unsure = Claim.LATE_UNCONFIRMED if may_be_free else Claim.LATE
     return Fact(Claim.LATE_AND_LENT if surely_lent else unsure, due)
 
 

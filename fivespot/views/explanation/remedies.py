@@ -111,11 +111,8 @@ def _for_unconfirmed_handbacks(evaluated: Evaluated) -> Iterator[Remedy]:
             advice = f"{by_guard}; if it is still lent, first run {TAKE_BACK_COMMAND} there"
         else:
             advice = by_ps
-        yield Remedy(
-            "ConfirmHandback",
-            advice,
-            f"fivespot confirm {head.namespace}/{head.name} --uid {handback.machine_uid}",
-        )
+        command = f"fivespot confirm {head.namespace}/{head.name} --uid {handback.machine_uid}"
+        yield Remedy("ConfirmHandback", advice, command)
 
 
 def _for_failing_schedule(evaluated: Evaluated) -> Iterator[Remedy]:

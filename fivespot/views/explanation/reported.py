@@ -18,7 +18,7 @@ from fivespot.runtime.objects import rfc3339
 from fivespot.views.explanation.verdict import Remedy, Settled
 from fivespot.views.plain_words import plain
 from fivespot.views.reader import ClusterReader, ScheduleState, schedule_state, set_of
-from fivespot.views.shown_problems import problem_line, shown_problems
+from fivespot.views.shown_problems import problem_line, problems_line, shown_problems
 from fivespot.views.siblings import Siblings
 from fivespot.views.state_words import counted
 from fivespot.views.summaries import LendingSummary, ScheduleSummary, health_json, summarize_machine
@@ -189,6 +189,5 @@ def _host_notes(subject: LendingSummary) -> list[HostNote]:
         problems, noted = shown_problems(member.health), notes.get(member.name)
         repeats_member = noted is None or any(noted[1].reason == each.reason for each in member.health.problems)
         if repeats_member or member.health.late_back or member.urgency.concerns_owner:
-            message = "; ".join(map(problem_line, problems))
-            notes[member.name] = member.urgency, HostNote(member.name, problems[0].reason, message)
+            notes[member.name] = member.urgency, HostNote(member.name, problems[0].reason, problems_line(problems))
     return [note for _, note in sorted(notes.values(), key=lambda entry: (entry[0], natural([entry[1].name])))]

@@ -6,13 +6,16 @@ from datetime import datetime, timedelta
 import pytest
 
 from fivespot.api import names
+from fivespot.contract.guard import TAKE_BACK_COMMAND
 from fivespot.controllers.scheduledmachineset import SETS
 from fivespot.runtime import ElectionSettings, Key, ManagerSettings, merge_patch
 from fivespot.runtime.objects import rfc3339_micro
 from fivespot.runtime.resources import LEASES
 from fivespot.testing.clusterapi.core import MACHINES
 from fivespot.testing.faults import Fail, Rule
+from fivespot.views.facts import Claim
 from fivespot.views.leaders import CLUSTER_API_LEASE, MANAGER_LEASE
+from fivespot.views.state_words import WITHOUT_MANAGER
 from support.ui_fleet import HOURS
 
 pytestmark = pytest.mark.contract("B4.14")
@@ -208,3 +211,38 @@ def test_a_hold_that_is_over_is_no_cause_although_no_manager_has_reported_its_en
         lab.run("release lab-1")
     lab.rig.wait(5 if released else 600)
     assert (reasons(why(lab)), "held" in why(lab)["headline"]) == (["NotReported"], False)
+
+
+def test_while_cluster_api_is_down_a_server_that_may_have_been_taken_back_is_not_said_to_be_lent(lab):
+    lent(lab)
+    lab.rig.do(lab.rig.system.cluster_api.kill())
+    leave_lease(lab, CLUSTER_API_LEASE)
+    lab.run("reclaim lab-1 --for 3h")
+    lab.take_back(1)
+    lab.until(1, "20:00")
+    assert Claim.LATE_UNCONFIRMED.wording.partition("{")[0] in why(lab)["headline"]
+
+
+def test_a_reclaim_of_an_unreachable_server_names_the_take_back(lab):
+    lent(lab)
+    lab.set_fault(1, "cut off")
+    lab.until(1, "21:30")
+    assert "TakeBack" not in codes(why(lab))
+    [answer] = lab.rig.json("reclaim lab-1 --for 3h")
+    assert TAKE_BACK_COMMAND in answer["warning"]
+
+
+def test_no_take_back_is_offered_for_a_server_that_has_not_joined(lab):
+    lent(lab, {"create": "Never"})
+    lab.run("reclaim lab-1 --for 3h")
+    lab.rig.wait(90)
+    assert (codes(why(lab))[0], "TakeBack" in codes(why(lab))) == ("DescribeMachine", False)
+
+
+def test_a_set_says_once_that_its_late_hosts_are_without_a_manager(lab):
+    lent(lab)
+    lab.rig.do(lab.manager.kill())
+    leave_lease(lab, MANAGER_LEASE)
+    lab.until(2, "08:00")
+    [cause] = why(lab, "sms/lab")["causes"]
+    assert cause["message"].count(WITHOUT_MANAGER) == 1
