@@ -25,6 +25,9 @@ _LATE_FAILURE: Final = 600.0
 """A poller that fails again within so many seconds has to announce its answers, or else to outlast that time.
 
 It covers a request to a stalled service, which aiohttp gives up after 300 seconds."""
+_SHORT_RUN: Final = 360.0
+_SHORT_RUNS_IN_A_ROW: Final = 3
+"""A poller that announces and fails within ``_SHORT_RUN`` seconds so often may be retrying a source that is gone."""
 _RESTARTED: Final = "it is started again, and its answers count once it keeps running"
 
 _log = structlog.get_logger("fivespot.provider")
@@ -36,19 +39,19 @@ class _Run:
 
     :ivar suspect: it may announce answers that it has kept from before its failure.
     :ivar settled: it has lasted for the shortest probation.
-    :ivar announced: the objects for which it has announced an answer during its probation.
-    :ivar undecided: the objects whose decisions have given no verdict while it was suspect.
+    :ivar answered: the objects for which it has announced an answer, or given one after none, during its probation.
+    :ivar undecided: the objects whose decisions have given no verdict during its probation.
     :ivar last_announcement: on the monotonic clock.
     """
 
     suspect: bool = False
     settled: bool = False
-    announced: set[Key] = field(default_factory=set)
+    answered: set[Key] = field(default_factory=set)
     undecided: set[Key] = field(default_factory=set)
     last_announcement: float | None = None
 
     def has_new_answer(self, key: Key) -> bool:
-        return self.settled and not self.suspect and key in self.announced
+        return self.settled and not self.suspect and key in self.answered
 
 
 class Polling:
@@ -88,13 +91,13 @@ class Polling:
         """Note that the poller has announced an answer for an object."""
         self._run.last_announcement = self._clock.monotonic()
         if self._failure is not None:
-            self._run.announced.add(key)
+            self._run.answered.add(key)
 
     def after_decision(self, key: Key, found: Verdict | DecisionFailure) -> Verdict | DecisionFailure:
         """Return the decision's result, or the poller's failure: a verdict may then rest on an answer from long ago."""
         self._note_secrets_of_decision()
-        if self._failure is not None and self._run.suspect:
-            self._review_suspicion(key, found)
+        if self._failure is not None:
+            self._review_probation(key, found)
         result = found if self._run.has_new_answer(key) else self._failure or found
         if isinstance(result, Verdict):
             return result
@@ -109,16 +112,18 @@ class Polling:
     async def run(self) -> None:
         """Run the poller until it returns or is cancelled, and again after each failure."""
         secrets_read.set(self._secrets)
-        self._failure, failures, probation, hung = None, 0, _PROBATION, False
+        self._failure, failures, probation = None, 0, _PROBATION
+        hung, short_runs = False, 0
         while True:
             began = self._clock.monotonic()
-            self._run = run = _Run(suspect=hung)
+            self._run = run = _Run(suspect=hung or short_runs >= _SHORT_RUNS_IN_A_ROW)
             if (error := await self._run_once(probation)) is None:
                 return self._recover()
             lasted = self._clock.monotonic() - began
             probation = _PROBATION + lasted if failures > 0 and lasted < _LATE_FAILURE else _PROBATION
             # A poller that announces and then hangs in a request may also announce answers that it has kept.
             hung = run.last_announcement is not None and run.last_announcement - began < lasted / 2
+            short_runs = short_runs + 1 if run.last_announcement is not None and lasted < _SHORT_RUN else 0
             failures = failures + 1 if lasted < _PROBATION else 1
             failure = failure_of("the poller", error)
             self._failure = replace(failure, message=f"{failure.message}; {_RESTARTED}", doubt=NOTHING_KNOWN)
@@ -165,13 +170,15 @@ class Polling:
     def _log_failure(self, error: BaseException) -> None:
         _log.error("the poller failed", controller=self._name, exception=traceback_text(error))
 
-    def _review_suspicion(self, key: Key, found: Verdict | DecisionFailure) -> None:
+    def _review_probation(self, key: Key, found: Verdict | DecisionFailure) -> None:
         """Trust a run in which a verdict was missing and came back: the poller had dropped its old answers."""
         if not isinstance(found, Verdict):
             self._run.undecided.add(key)
         elif key in self._run.undecided:
-            self._run.suspect = False
-            self._changed()
+            self._run.answered.add(key)
+            if self._run.suspect:
+                self._run.suspect = False
+                self._changed()
 
     def _settle(self) -> None:
         self._run.settled = True

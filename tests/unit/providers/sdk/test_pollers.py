@@ -225,6 +225,47 @@ async def test_a_poller_that_announces_old_answers_and_hangs_gives_no_verdict(wh
 
 
 @pytest.mark.contract("C23")
+@pytest.mark.parametrize("attempts", [2, 3, 5])
+async def test_a_poller_that_announces_old_answers_while_it_retries_gives_no_verdict(attempts):
+    class Patient(Doors):
+        async def run(self):
+            errors = 0
+            while True:
+                try:
+                    await self.request("front")
+                    errors, self.table = 0, dict(self.source)
+                except ConnectionError:
+                    if (errors := errors + 1) == attempts:
+                        raise
+                self.changed(Key("default", "front"))
+                await asyncio.sleep(60)
+
+    doors = Patient("front")
+    async with running(doors) as [front]:
+        doors.fail(lambda _: True)
+        await asyncio.sleep(4 * 60 * attempts)
+        assert await share_ready(front, 3600) == 0
+        doors.fail(lambda _: False)
+        await asyncio.sleep(600)
+        assert front.state("Ready")[0] == "True"
+
+
+@pytest.mark.contract("C23")
+async def test_a_poller_that_drops_its_answers_needs_no_announcements_if_its_schedules_poll():
+    class Silent(Doors):
+        def _start(self, manager, changed):
+            return super()._start(manager, lambda key: None)
+
+        def provider(self, decide=None):
+            return super().provider(decide, poll=30)
+
+    doors, requests = Silent("front", keeps=False), itertools.count(1)
+    async with running(doors) as [front]:
+        doors.fail(lambda _: next(requests) % 10 == 0)
+        assert await share_ready(front, 7200) >= 0.85
+
+
+@pytest.mark.contract("C23")
 async def test_a_poller_that_fails_right_after_each_answer_gives_no_verdict():
     doors = Doors("front", "back")
     async with running(doors) as [front, _]:
