@@ -26,6 +26,10 @@ from .responses import one_line
 from .transport import Request, Response, SendPermit
 
 
+class _CertificateError(errors.ConnectError):
+    """The server's certificate is not trusted, as after a change of the cluster's CA."""
+
+
 class ApiClientTransport:
     """Sends each request with the ``api_client`` of the current access, and once more if a 401 renews that.
 
@@ -117,8 +121,10 @@ class ApiClientTransport:
         exchange = _Exchange(request, access, self._exchanges)
         try:
             await exchange.send(compress=self._compress and not access.disable_compression)
-        except BaseException:
+        except BaseException as error:
             exchange.abort()
+            if isinstance(error, _CertificateError):
+                await self.credentials.refused(access)
             raise
         return exchange
 
@@ -193,7 +199,7 @@ class _Exchange(LineStream):
             if self.request.permit is not None:
                 self.request.permit.check()
             # aiohttp's errors can hold the request's headers, and the password of a proxy.
-            raise _transport_error(error, self._server, answered=self._response is not None) from None
+            raise _transport_error(error, self.access, answered=self._response is not None) from None
 
 
 def _content(request: Request) -> tuple[dict[str, str], Any]:
@@ -207,16 +213,20 @@ def _content(request: Request) -> tuple[dict[str, str], Any]:
     return headers, request.body or b""
 
 
-def _transport_error(error: Exception, server: str, *, answered: bool) -> errors.TransportError:
+def _transport_error(error: Exception, access: Access, *, answered: bool) -> errors.TransportError:
+    server, pool_size = access.server, access.api_client.configuration.connection_pool_maxsize
     text = error.message if isinstance(error, aiohttp.ClientResponseError) else str(error)
     cause = one_line(text or type(error).__name__)
     match error:
         case aiohttp.ConnectionTimeoutError():
-            return errors.ConnectDeadlineError(f"cannot reach {server}: no connection within the limit")
+            remedy = f"; if watches use all {pool_size}, set connection_pool_maxsize to 0" if pool_size else ""
+            return errors.ConnectDeadlineError(f"cannot reach {server}: no connection within the limit{remedy}")
         case aiohttp.ClientHttpProxyError():
             return errors.ConnectError(f"cannot reach {server}: the proxy answers {error.status}")
         case aiohttp.InvalidURL() | aiohttp.NonHttpUrlClientError():
             return errors.ConnectError(f"cannot reach {server}: its URL or the proxy's is no http:// or https:// URL")
+        case aiohttp.ClientConnectorCertificateError():
+            return _CertificateError(f"cannot reach {server}: {cause}")
         case aiohttp.ClientConnectorError():
             return errors.ConnectError(f"cannot reach {server}: {cause}")
         case TimeoutError():

@@ -139,7 +139,7 @@ async def connect(
         ServiceAccount, which is used only if the kubeconfig selects no cluster.
     :param client: what sends the requests. ``kubernetes-asyncio`` selects that library, which then also logs in. You
         can pass an ``ApiClient`` of it, which you close yourself, or a function that makes one. The function may be
-        ``async``, and is called again when the server answers 401.
+        ``async``, and is called again when the server answers 401 or its certificate is not trusted.
     :raises ConfigError: in one line, which file or field cannot be used, and why.
     """
     environ = dict(os.environ)

@@ -4,6 +4,7 @@ import asyncio
 import json
 import os
 import threading
+from dataclasses import replace
 from datetime import timedelta
 
 import pytest
@@ -11,6 +12,7 @@ from kubernetes_asyncio.client import ApiClient, Configuration
 
 from fivespot.runtime import ConfigError, Key, connect
 from fivespot.runtime.blocking_calls import install_executor
+from fivespot.runtime.errors import ConnectError
 from fivespot.runtime.thread_pool import Caller, ThreadBound, current_caller
 from support.faulty_servers import ManualClock, serving
 from unit.runtime.client.connections import GET
@@ -214,6 +216,36 @@ async def test_a_function_makes_a_new_client_after_each_refusal_and_the_old_ones
             await connection.check()
         assert (len(made), len(still_open())) == (5, 2)
     assert not still_open()
+
+
+async def test_a_function_makes_a_new_client_when_the_servers_certificate_is_not_trusted(wire, tmp_path):
+    authorities = iter([None, str(tmp_path / "ca.crt")])
+
+    def log_in():
+        configuration = Configuration(wire.url, ssl_ca_cert=next(authorities))
+        configuration.disable_strict_ssl_verification = True
+        return ApiClient(configuration)
+
+    async with await connect(client=log_in) as connection:
+        with pytest.raises(ConnectError, match="certificate"):
+            await connection.transport.request(GET)
+        assert (await connection.transport.request(GET)).status == 200
+
+
+async def test_a_pool_that_watches_have_filled_is_named():
+    def log_in():
+        configuration = Configuration(wire.url)
+        configuration.connection_pool_maxsize = 1
+        return ApiClient(configuration)
+
+    async def never_ends(exchange):
+        exchange.writer.write(b"HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n")
+        await asyncio.Event().wait()
+
+    async with serving(never_ends) as wire, await connect(client=log_in) as connection:
+        await connection.transport.stream(GET)
+        with pytest.raises(ConnectError, match="connection_pool_maxsize"):
+            await connection.transport.request(replace(GET, limits=replace(GET.limits, connect=0.05)))
 
 
 @pytest.mark.parametrize(
