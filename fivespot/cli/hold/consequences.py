@@ -3,17 +3,19 @@
 from __future__ import annotations
 
 import asyncio
+from collections.abc import Iterable
 from contextlib import suppress
 from dataclasses import dataclass, field, replace
 from datetime import datetime
 from typing import Final, NamedTuple
 
-from msgspec import structs
+import msgspec
 
 from fivespot.api import Reason, names
 from fivespot.cli.cluster.kinds import SCHEDULED_MACHINE
 from fivespot.cli.cluster.server_time import server_clock
 from fivespot.cli.cluster.siblings import lent_servers
+from fivespot.contract.guard import TAKE_BACK_COMMAND
 from fivespot.contract.reclaim import Reclaim
 from fivespot.controllers.scheduledmachine import Answers, read_stored_status
 from fivespot.forecast.lending import Window, announced_windows
@@ -22,7 +24,8 @@ from fivespot.lending.controls import CAUSES, Want
 from fivespot.lending.former_names import unexpired_reclaims
 from fivespot.lending.server_view import Servers, read_binding
 from fivespot.runtime import Clock, FivespotError, Key, Object
-from fivespot.views.blockers import Surroundings
+from fivespot.runtime.objects import rfc3339
+from fivespot.views.blockers import Blocker, Surroundings, guard_stop_times
 from fivespot.views.explanation.explain import Explanation, explain
 from fivespot.views.explanation.for_owner import by_report, is_denied
 from fivespot.views.explanation.judge import Evaluated, judge_object
@@ -69,9 +72,7 @@ async def with_consequences(run: Annotator, outcomes: list[Outcome], changed: di
             preview = _Preview(run, clock, wait_until, shared, Surroundings(lapsed(leases, clock.now())))
             for number, (key, obj) in enumerate(changed.items()):
                 run.step(f"looking ahead for {number} of {len(changed)} machines")
-                booking = bookings.get(key)
-                prediction = await preview.of_server(obj, booking) or await preview.once_reported(obj, booking)
-                consequences[key] = prediction or consequences[key]
+                consequences[key] = await preview.once_reported(obj, bookings.get(key)) or consequences[key]
     found = ((each, consequences.get(each.machine, _Consequences())) for each in outcomes)
     return [
         replace(each, place=place, next=events, warning="; ".join(filter(None, (each.warning, warning))))
@@ -100,7 +101,7 @@ class _Preview:
     unanswered: bool = False
 
     async def once_reported(self, obj: Object, booking: Reclaim | None) -> _Consequences | None:
-        """Wait for the manager to report on the change if that is due, and then do as :meth:`of_machine`."""
+        """Wait for the manager to report on the change if that is due, and then predict its effect."""
         while _awaits_report(obj, self.clock.now()) and self.clock.monotonic() < self.wait_until:
             await asyncio.sleep(_STATUS_TIMEOUT / 30)
             obj = await self.run.session.client.get(SCHEDULED_MACHINE.resource, obj.key)
@@ -111,7 +112,7 @@ class _Preview:
                 f"{_TELL_OPERATORS}"
             )
             return _Consequences(warning=warning)
-        return await self.of_machine(obj, booking)
+        return await self.of_server(obj, booking) or await self.of_machine(obj, booking)
 
     async def of_machine(self, obj: Object, booking: Reclaim | None) -> _Consequences | None:
         """Predict the next events of this ScheduledMachine as ``why`` does; None if they cannot be determined.
@@ -137,7 +138,7 @@ class _Preview:
             obj.head.annotations, explanation.at
         ):
             events += (Fact(Claim.REMARK, words=f"its deletion no longer waits, and {successor} may lend the server"),)
-        return _Consequences(place, events, _blocked(explanation) or _caveat(evaluated, booking))
+        return _Consequences(place, events, _blocked(explanation, booking) or _caveat(evaluated, booking))
 
     async def of_server(self, obj: Object, booking: Reclaim | None) -> _Consequences | None:
         """Predict the effect on a sibling: another ScheduledMachine of the same server, which is using it now.
@@ -162,14 +163,21 @@ class _Preview:
             warning = "a reclaim from an earlier release blocks no other ScheduledMachine; end it and set it again"
             return _Consequences(in_use, (), warning)
         # B15.3: the sibling's Machine is removed as if the sibling had the reclaim itself.
-        annotations = {**sibling.head.annotations, **{each.key: each.encode() for each in reclaims}}
-        reclaimed_sibling = Object(sibling.raw, structs.replace(sibling.head, annotations=annotations))
-        prediction = await self.of_machine(reclaimed_sibling, booking)
+        prediction = await self.of_machine(_just_reclaimed(sibling, reclaims, self.clock.now()), booking)
         if prediction is None:
             return _Consequences(in_use, (_see_why(sibling.key),))
         state = [Fact(Claim.REMARK, words=f"it {joined(prediction.place)}")] if prediction.place else []
         events = tuple(fact._replace(about=sibling.key.name) for fact in (*state, *prediction.next))
         return _Consequences(in_use, events, prediction.warning and f"{name}: {prediction.warning}")
+
+
+def _just_reclaimed(obj: Object, reclaims: Iterable[Reclaim], now: datetime) -> Object:
+    """Return an object as if these reclaims had been written to it now, so that no report on them is overdue."""
+    body = obj.decode(truncate=True)
+    metadata = body["metadata"]
+    metadata["annotations"] = {**obj.head.annotations, **{each.key: each.encode() for each in reclaims}}
+    metadata["managedFields"] = [*metadata.get("managedFields", ()), {"time": rfc3339(now)}]
+    return Object.parse(msgspec.json.encode(body))
 
 
 def _awaits_report(obj: Object, now: datetime) -> bool:
@@ -187,11 +195,18 @@ def _of_booking(evaluated: Evaluated, booking: Reclaim, *, stuck: bool) -> tuple
     return tuple(each for each in events if not stuck or each.claim not in (Claim.DRAIN_BEGINS, Claim.DRAIN_MAY_BEGIN))
 
 
-def _blocked(explanation: Explanation) -> str:
+def _blocked(explanation: Explanation, booking: Reclaim | None) -> str:
     """Say what keeps the change from having its effect, and what to do; "" if nothing does."""
-    if not explanation.circumstances.stuck:
+    facts = explanation.circumstances
+    if not facts.stuck:
         return ""
     said = [fact.what for fact in explanation.opening.cause]
+    stops = guard_stop_times(facts.status, explanation.health, facts.blocker)
+    if booking is not None and booking.start is not None and facts.blocker is Blocker.SERVER and stops:
+        if all(stop is not None and stop <= booking.start for stop in stops):
+            return ""
+        advice = f"unless the server answers again before the booking, run there: {TAKE_BACK_COMMAND}"
+        return "; ".join([*said, advice])
     take_back = [f"{each.problem}: {each.command}" for each in explanation.remedies if each.code == "TakeBack"]
     return "; ".join([*said, _TELL_OPERATORS, *take_back])
 

@@ -246,3 +246,30 @@ def test_a_set_says_once_that_its_late_hosts_are_without_a_manager(lab):
     lab.until(2, "08:00")
     [cause] = why(lab, "sms/lab")["causes"]
     assert cause["message"].count(WITHOUT_MANAGER) == 1
+
+
+@pytest.mark.parametrize(("start", "is_at_risk"), [("2027-03-01T23:00", True), ("2027-03-03T18:00", False)])
+def test_a_booking_of_an_unreachable_server_warns_only_if_its_guard_stops_too_late(lab, start, is_at_risk):
+    lent(lab)
+    lab.set_fault(1, "cut off")
+    lab.until(1, "20:30")
+    warning = lab.rig.json(f"reclaim lab-1 --from {start} --for 3h")[0].get("warning", "")
+    assert (bool(warning), TAKE_BACK_COMMAND in warning) == (is_at_risk, is_at_risk)
+
+
+@pytest.mark.parametrize("when", ["", "--dry-run", "--from 2027-03-01T23:00"])
+def test_a_reclaim_through_an_idle_sibling_blames_no_manager(lab, when):
+    lent(lab)
+    lab.rig.named("copy").add(lab.rig.named("lab-1").get()["spec"] | {"enabled": False})
+    lab.until(1, "20:00")
+    [answer] = lab.rig.json(f"reclaim copy --for 2h {when}")
+    assert (answer.get("warning", ""), Claim.DRAIN_BEGINS.wording in str(answer["next"])) == ("", True)
+
+
+def test_a_reclaim_through_an_idle_sibling_warns_without_a_manager(lab):
+    lent(lab)
+    lab.rig.named("copy").add(lab.rig.named("lab-1").get()["spec"] | {"enabled": False})
+    lab.until(1, "20:00")
+    lab.rig.do(lab.manager.kill())
+    [answer] = lab.rig.json("reclaim copy --for 2h")
+    assert "no manager" in answer["warning"]
