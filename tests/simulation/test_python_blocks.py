@@ -26,7 +26,7 @@ from support.programs import STOP_SECONDS, Program
 BLOCKS = [(name, text) for page in PAGES for name, text in python_files(page).items()]
 FILES = dict(BLOCKS)
 TESTS = sorted(name for name in FILES if name.startswith("test_"))
-CONTROLLERS = {"notes.py", "copies.py", "roster.py"}
+CONTROLLERS = {"notes.py", "own_client.py", "copies.py", "roster.py"}
 """Programs that run until they are stopped. They are driven by ``tests/server/test_examples.py``."""
 SETTINGS = """\
 [pytest]
