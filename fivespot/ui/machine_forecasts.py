@@ -118,8 +118,8 @@ class MachineForecasts:
         # A duplicate only keeps a lending from beginning. It does not keep one from ending.
         ends_as_planned = row.blocker == Blocker.DUPLICATE and situation.running
         removal_hangs = row.word == LATE and not situation.running
-        # Under a hold, status does not report a join that fails.
-        join_may_hang = row.word == Whereabouts.JOINING and row.paused and situation.running
+        # Under a hold, status does not report a join that fails. Nor does it tell that a sibling has lost the server.
+        join_may_hang = row.word == Whereabouts.JOINING and (row.paused or row.unconfirmed) and situation.running
         is_held_up = bool(row.blocker) or removal_hangs or join_may_hang or self._waits_for_sibling(row, situation)
         return replace(row, forecast=group.row_id if not is_held_up or ends_as_planned else "")
 

@@ -143,7 +143,7 @@ def health_at(
     """
     health = with_missed_booking(health.at(now, schedule), status, orders.own.reclaims, now)
     stays_back = health.current and health.settled and status.decided_by in (Want.KILLED, Want.DISABLED)
-    if stays_back:
+    if stays_back and not health.server_in_use:
         return health
     idle = (
         _idle_manager(health, status, orders, around.leaders.manager_left, now)

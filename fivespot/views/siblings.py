@@ -9,7 +9,7 @@ from datetime import datetime
 from typing import NamedTuple
 
 from fivespot.api import ConditionType, Reason
-from fivespot.lending.health import Health
+from fivespot.lending.health import Health, State
 from fivespot.lending.host import describe_unconfirmed
 from fivespot.lending.kinds import MACHINES
 from fivespot.lending.problems import Code, Problem
@@ -25,6 +25,11 @@ from fivespot.views.summaries import LendingSummary, ScheduleSummary
 class SiblingHandback(NamedTuple):
     reported_by: Key
     problem: Problem
+
+
+def depends_on_siblings(health: Health) -> bool:
+    """Whether a sibling's unconfirmed hand-back concerns a machine: its server may not be free, or may not answer."""
+    return health.back or health.state is State.STARTING
 
 
 def sibling_handback(servers: Servers, binding: ServerBinding) -> SiblingHandback | None:
@@ -63,7 +68,7 @@ class Siblings:
 
     async def handback(self, machine: Object, health: Health) -> SiblingHandback | None:
         """Return the most urgent unconfirmed hand-back that a sibling reports; None if there is none."""
-        if not health.back or (binding := binding_of(machine)).server is None:
+        if not depends_on_siblings(health) or (binding := binding_of(machine)).server is None:
             return None
         await self._list(machine.key.namespace)
         return sibling_handback(self._servers, binding)

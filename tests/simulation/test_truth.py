@@ -35,6 +35,9 @@ RARE_SITUATIONS = {
     300658: "a machine waits for the server of one that is cut off",
     400431: "Cluster API is down at an ordinary close, and an owner asks",
     400572: "a server is reclaimed while its join fails",
+    800674: "a duplicate joins a server that was cut off in its hand-back",
+    900551: "the same, and an owner asks",
+    900597: "a disabled machine shares its server while no manager runs",
     10700180: "a hold ends while no manager runs",
     10700356: "a hold hides that a join fails",
 }

@@ -15,7 +15,7 @@ from fivespot.views.duplicates import Duplicates
 from fivespot.views.leaders import NO_LAPSE
 from fivespot.views.plain_words import plain
 from fivespot.views.shown_problems import problem_word
-from fivespot.views.siblings import sibling_handback
+from fivespot.views.siblings import depends_on_siblings, sibling_handback
 from fivespot.views.summaries import (
     ClusterMachineSummary,
     LendingSummary,
@@ -129,7 +129,7 @@ class Board:
             self._line("Node", Key("", new.node), new.node_state)
 
     def _with_sibling_handback(self, row: LendingSummary) -> LendingSummary:
-        binding = self._servers.get(row.key) if row.kind is MACHINES and row.health.back else None
+        binding = self._servers.get(row.key) if row.kind is MACHINES and depends_on_siblings(row.health) else None
         unconfirmed = None if binding is None else sibling_handback(self._servers, binding)
         return row if unconfirmed is None else replace(row, health=row.health.with_problem(unconfirmed.problem))
 

@@ -18,11 +18,11 @@ async def with_sibling_handback(explanation: Explanation, machine: Object, sibli
         return explanation
     command = f"fivespot why {unconfirmed.reported_by}"
     remedy = Remedy("ExplainMachine", "see how to check and confirm its server", command, solves=(Code.NOT_CONFIRMED,))
-    seemed_fine = explanation.settled is Settled.AS_WANTED
+    word = Whereabouts.NOT_CONFIRMED if explanation.health.back else explanation.circumstances.word
     return replace(
         explanation,
-        settled=Settled.NOT_AS_WANTED if seemed_fine else explanation.settled,
+        settled=Settled.NOT_AS_WANTED if explanation.settled is Settled.AS_WANTED else explanation.settled,
         health=explanation.health.with_problem(unconfirmed.problem),
-        circumstances=replace(explanation.circumstances, word=Whereabouts.NOT_CONFIRMED),
+        circumstances=replace(explanation.circumstances, word=word),
         remedies=(remedy, *explanation.remedies),
     )
