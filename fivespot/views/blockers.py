@@ -126,7 +126,10 @@ def guard_stop_times(status: Status, health: Health, blocker: Blocker | None) ->
     is_unreachable = whereabouts(status, health) is Whereabouts.UNREACHABLE
     if is_unreachable and not (server and server.silent_since):
         server = status.unconfirmed[-1]
-    no_drain_begins = status.ready and (blocker in IDLE or bool(status.raw.get("pausedByClusterAPI")))
+    # Cluster API needs no manager to drain a Machine that is deleted.
+    needs_manager = blocker in IDLE and status.message_reason not in _DELETED
+    needs_cluster_api = blocker is Blocker.CLUSTER_API or bool(status.raw.get("pausedByClusterAPI"))
+    no_drain_begins = status.ready and (needs_manager or needs_cluster_api)
     if server is None or not (is_unreachable or no_drain_begins):
         return set()
     # Cluster API passes a change on to the Node, and it is not known how long it has been idle.
