@@ -21,7 +21,7 @@ from fivespot.runtime import Clock
 from fivespot.runtime.objects import replace
 from fivespot.ui.rows import MachineRow, RowOutlook, ScheduleRow, forecast_row, lending_id
 from fivespot.views.blockers import Blocker
-from fivespot.views.siblings import sibling_handback
+from fivespot.views.siblings import SiblingHandback, sibling_handback
 from fivespot.views.state_words import LATE
 from fivespot.views.whereabouts import Whereabouts
 
@@ -93,6 +93,11 @@ class MachineForecasts:
             [] if binding is None else [lending_id(MACHINES, each.key) for each in self._servers.of(binding).siblings]
         )
 
+    def sibling_handback_of(self, row_id: str) -> SiblingHandback | None:
+        """Return the unconfirmed hand-back that another machine reports of the server of a machine."""
+        binding = self._bindings.get(row_id)
+        return None if binding is None else sibling_handback(self._servers, binding)
+
     async def refresh(self) -> None:
         """Compute the forecasts that are missing or out of date, as far as the budget of one update allows."""
         self._follow_siblings()
@@ -120,7 +125,8 @@ class MachineForecasts:
         removal_hangs = row.word == LATE and not situation.running
         # Under a hold, status does not report a join that fails. Nor does it tell that a sibling has lost the server.
         join_may_hang = row.word == Whereabouts.JOINING and (row.paused or row.unconfirmed) and situation.running
-        is_held_up = bool(row.blocker) or removal_hangs or join_may_hang or self._waits_for_sibling(row, situation)
+        may_not_answer = join_may_hang or row.word == Whereabouts.NOT_CONFIRMED
+        is_held_up = bool(row.blocker) or removal_hangs or may_not_answer or self._waits_for_sibling(row, situation)
         return replace(row, forecast=group.row_id if not is_held_up or ends_as_planned else "")
 
     def _waits_for_sibling(self, row: MachineRow, situation: Situation) -> bool:
@@ -149,7 +155,7 @@ class MachineForecasts:
         server = self._servers.of(binding)
         siblings = tuple(self.siblings_of(row.id)) if row.owners else ()
         if row.back and row.word in (Whereabouts.BACK, Whereabouts.NOT_CONFIRMED):
-            doubted = sibling_handback(self._servers, binding) is not None
+            doubted = self.sibling_handback_of(row.id) is not None
             row = replace(row, word=(Whereabouts.NOT_CONFIRMED if doubted else Whereabouts.BACK).value)
         return replace(row, siblings=siblings, unconfirmed=any(server.unconfirmed_handbacks()))
 

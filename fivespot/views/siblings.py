@@ -26,6 +26,10 @@ class SiblingHandback(NamedTuple):
     reported_by: Key
     problem: Problem
 
+    def added_to(self, health: Health) -> Health:
+        """Return the health of a machine for the same server, with this problem if it concerns that machine."""
+        return health.with_problem(self.problem) if depends_on_siblings(health) else health
+
 
 def depends_on_siblings(health: Health) -> bool:
     """Whether a sibling's unconfirmed hand-back concerns a machine: its server may not be free, or may not answer."""

@@ -244,12 +244,13 @@ def _merged_health(evaluated: Evaluated) -> Health:
         by_code.setdefault(Code.OUT_OF_DATE, NO_MANAGER)
     if Code.LATE in by_code:
         by_code.pop(Code.AT_RISK, None)
-    return fresh._replace(
+    merged = fresh._replace(
         state=State.UNKNOWN if Code.UNREADABLE in by_code else fresh.state,
         problems=tuple(by_code[code] for code in Code if code in by_code),
         settled=fresh.settled and not head.deleting,
         awaited=reported.awaited,
     )
+    return evaluated.sibling.added_to(merged) if evaluated.sibling else merged
 
 
 def _settled(evaluated: Evaluated, health: Health) -> Settled:

@@ -22,6 +22,7 @@ from fivespot.runtime import ApiError, Client, Clock, GroupKind, Head, Key, Obje
 from fivespot.views.blockers import NOTHING_KNOWN, Blocker, Surroundings, blocker_of, health_at
 from fivespot.views.explanation.live import LiveInputs, SharedReads, Unread
 from fivespot.views.orders import Orders, read_orders
+from fivespot.views.siblings import SiblingHandback
 from fivespot.views.summaries import ScheduleSummary, summarize_schedule
 from fivespot.views.times import Return, planned_return, return_under_way
 
@@ -39,6 +40,7 @@ class Evaluated:
     :param remembered: the plan waits because of a refused request or a limit that the controller has reported.
     :param holder: the ScheduledMachine that :attr:`holder_key` names, if it exists and could be read.
     :param around: what the caller knows of Leases and duplicates.
+    :param sibling: an unconfirmed hand-back of its server that another ScheduledMachine reports.
     """
 
     snapshot: Snapshot
@@ -52,6 +54,7 @@ class Evaluated:
     remembered: bool = False
     holder: Object | None = None
     around: Surroundings = NOTHING_KNOWN
+    sibling: SiblingHandback | None = None
 
     @property
     def holder_key(self) -> Key | None:
@@ -93,7 +96,8 @@ class Evaluated:
         """The health by the controller's last report, as all views judge it."""
         health = health_of(self.reported, self.snapshot.head.generation)
         announced = self.schedule.announced if self.schedule is not None else None
-        return health_at(health, self.reported, self.orders, announced, self.surroundings, self.snapshot.now)
+        health = health_at(health, self.reported, self.orders, announced, self.surroundings, self.snapshot.now)
+        return self.sibling.added_to(health) if self.sibling else health
 
     @cached_property
     def unattended(self) -> bool:

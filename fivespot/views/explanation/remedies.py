@@ -59,6 +59,9 @@ def remedies(evaluated: Evaluated, health: Health, blocker: Blocker | None, user
     yield from _for_denied_reads(evaluated)
     # Nothing else helps while something blocks the machine.
     yield from solving(blocker_remedies(evaluated, health, blocker), *Code)
+    if evaluated.sibling is not None and evaluated.sibling.problem in health.problems:
+        advice, command = "see how to check and confirm its server", f"fivespot why {evaluated.sibling.reported_by}"
+        yield Remedy("ExplainMachine", advice, command, solves=(Code.NOT_CONFIRMED,))
     if evaluated.holder is not None:
         advice = f"to see when the server comes back, ask about {evaluated.holder.key.name}"
         yield Remedy("ExplainMachine", advice, f"fivespot why {evaluated.holder.key}", optional=True)

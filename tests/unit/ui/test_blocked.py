@@ -13,6 +13,8 @@ from aiohttp.test_utils import make_mocked_request
 
 from fivespot.contract.reclaim import ANNOTATION_RECLAIM
 from fivespot.lending.kinds import SCHEDULED_MACHINES
+from fivespot.lending.servers import Server
+from fivespot.runtime import merge_patch
 from fivespot.runtime.objects import rfc3339
 from fivespot.runtime.resources import LEASES
 from fivespot.testing.system import EmbeddedSystem
@@ -120,6 +122,25 @@ async def test_a_lapsed_lease_ends_all_promises_where_it_may_be_read(fivespot_cl
         assert (blocker in [each["reason"] for each in watch.detail["why"]["health"]["problems"]]) is read_leases
         assert ("forecast" in watch.desk) is not read_leases
         assert ("08:00" in json.dumps(watch.page()["standing"])) is not read_leases
+
+
+async def test_the_panel_doubts_a_server_whose_hand_back_a_sibling_has_not_confirmed(fivespot_cluster):
+    async with watching(fivespot_cluster) as watch:
+        client = watch.cluster.client
+        off = {"enabled": False, "gracefulShutdownTimeout": "0s"}
+        await edit(client, SCHEDULED_MACHINES, "default/desk", {"spec": off})
+        await asyncio.sleep(700)
+        await watch.stop_manager()
+        assert (watch.desk["word"], watch.detail["why"]["health"]["problems"]) == ("back", [])
+
+        twin = await client.create(SCHEDULED_MACHINES, desk("twin"))
+        server, now = Server("sn").encode(), rfc3339(watch.cluster.clock.now())
+        handback = {"machineUID": "1", "server": server, "reason": "NodeNotReady", "since": now}
+        reported = merge_patch({"status": {"unconfirmedHandbacks": [handback]}})
+        await client.patch(SCHEDULED_MACHINES, twin.key, reported, subresource="status")
+        await asyncio.sleep(20)
+        assert (watch.desk["word"], watch.desk.get("forecast")) == ("not confirmed", None)
+        assert watch.detail["brief"]["command"] == "fivespot why default/twin"
 
 
 async def test_a_duplicate_is_blocked_until_the_other_is_disabled(fivespot_cluster):
