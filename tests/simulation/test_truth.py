@@ -38,6 +38,10 @@ RARE_SITUATIONS = {
     800674: "a duplicate joins a server that was cut off in its hand-back",
     900551: "the same, and an owner asks",
     900597: "a disabled machine shares its server while no manager runs",
+    1000600: "the manager dies as it obeys a kill switch",
+    1000743: "the manager dies as it deletes a Machine for a reclaim",
+    1000875: "a duplicate is idle while its server is cut off",
+    1000935: "a reclaim ends a minute before the drain",
     10700180: "a hold ends while no manager runs",
     10700356: "a hold hides that a join fails",
 }

@@ -227,12 +227,18 @@ def _is_gone_by(judge, at):
     return claims.back_by(judge, at) if judge.now("leaves") else judge.at(at + claims.SLACK, "unused")
 
 
+def _is_created(judge, at):
+    """The page draws a lending whose drain begins before a join can have ended, because it does get a Machine."""
+    return judge.begins("Machine", at, since=at)
+
+
 def _of_forecast(lendings, now):
     """The end of the present lending, or else the start of the next."""
     used = [(start, *rest[1:]) for start, close, *rest in lendings if rest or close is None]
     for start, *end in used:
         if start is not None and start > now:
-            return [("starts", start, claims.lent_from)]
+            is_drained_first = end and end[0] < start + claims.JOIN.total_seconds()
+            return [("starts", start, _is_created if is_drained_first else claims.lent_from)]
         if end and end[0] > now:
             return [("drain", end[0], claims.drain), ("gone", end[1], _is_gone_by)]
     return []
