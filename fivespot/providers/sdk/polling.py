@@ -25,9 +25,11 @@ _LATE_FAILURE: Final = 600.0
 """A poller that fails again within so many seconds has to announce its answers, or else to outlast that time.
 
 It covers a request to a stalled service, which aiohttp gives up after 300 seconds."""
-_SHORT_RUN: Final = 360.0
+_SHORT_RUN: Final = 510.0
 _SHORT_RUNS_IN_A_ROW: Final = 3
-"""A poller that announces and fails within ``_SHORT_RUN`` seconds so often may be retrying a source that is gone."""
+"""A poller that announces and fails within ``_SHORT_RUN`` seconds so often may be retrying a source that is gone.
+
+Longer runs look like those of a poller that asks once a minute, and of whose requests every tenth fails."""
 _RESTARTED: Final = "it is started again, and its answers count once it keeps running"
 
 _log = structlog.get_logger("fivespot.provider")

@@ -225,7 +225,7 @@ async def test_a_poller_that_announces_old_answers_and_hangs_gives_no_verdict(wh
 
 
 @pytest.mark.contract("C23")
-@pytest.mark.parametrize("attempts", [2, 3, 5])
+@pytest.mark.parametrize("attempts", [2, 3, 5, 9])
 async def test_a_poller_that_announces_old_answers_while_it_retries_gives_no_verdict(attempts):
     class Patient(Doors):
         async def run(self):
