@@ -222,7 +222,7 @@ class MachineCore:
         ):
             # Between two checks no timeout and no detached volume is noticed, but the Node is mirrored.
             last = find_condition(machine.status.get("conditions"), "Deleting") or {}
-            deleting = (last.get("reason", step.reason), last.get("message", ""))
+            deleting = (last["reason"], last.get("message", "")) if last.get("status") == "True" else (step.reason, "")
             await self._write_status(obj, machine, machine_status(machine, now=self._clock.now(), deleting=deleting))
             return Result(requeue_after=left)
         if step.action is DeletionAction.DRAIN:
