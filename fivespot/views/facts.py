@@ -16,7 +16,7 @@ from fivespot.runtime.objects import rfc3339
 
 
 class Claim(Enum):
-    """What a fact asserts. In its wording, ``{since}`` is left out if the fact has no time."""
+    """What a fact asserts. If the fact has no time, ``{since}`` is left out, and "has been" becomes "is"."""
 
     wording: str
 
@@ -156,7 +156,10 @@ class Fact(NamedTuple):
     def what(self) -> str:
         """The statement in words."""
         at = "" if self.at is None else rfc3339(self.at)
-        text = self.claim.wording.format(at=at, since=at and f" since {at}", words=self.words)
+        wording = self.claim.wording
+        if not at and "{since}" in wording:
+            wording = wording.replace("has been ", "is ")
+        text = wording.format(at=at, since=at and f" since {at}", words=self.words)
         return f"{self.about}: {text}" if self.about else text
 
 

@@ -23,6 +23,7 @@ def test_a_sentence_has_no_time_but_that_of_its_fact_and_keeps_words_as_they_are
     with_time, without = Fact(claim, AT, words).what, Fact(claim, None, words).what
     assert set(re.findall(r"\d{4}-\S+Z", with_time)) <= {STAMP}
     assert "since " not in without
+    assert "has been " not in without or "{since}" not in claim.wording
     assert "{" not in with_time.replace(words, "")
 
 
