@@ -42,6 +42,8 @@ RARE_SITUATIONS = {
     1000743: "the manager dies as it deletes a Machine for a reclaim",
     1000875: "a duplicate is idle while its server is cut off",
     1000935: "a reclaim ends a minute before the drain",
+    1100654: "a host leaves its set during an outage that has just ended",
+    1100782: "a kill switch leaves no time for the receipt",
     10700180: "a hold ends while no manager runs",
     10700356: "a hold hides that a join fails",
 }

@@ -137,9 +137,13 @@ class Judge:
         return self.at(before, "Machine") or self.begins("deleted", said, since=before)
 
     def gets_what_is_wanted(self):
-        """The present wish and the next are met within EARLY, and a shorter reclaim before it ends."""
+        """The present wish and the next are met within EARLY, and a shorter reclaim before it ends.
+
+        The time of an outage that is over does not count, because nothing is left to do about it.
+        """
         if not self.foresees:
             return None
+        repaired = self.outage.end if self.outage and self.outage.end <= self.asked else self.record.seen[0][0]
         by_wish = groupby(self.record.seen, lambda entry: self.story.wanted(self.host, entry[0]))
         wishes = [(wish, span) for wish, looks in by_wish if (span := list(looks))[-1][0] >= self.asked]
         for wish, span in wishes[:2]:
@@ -148,7 +152,7 @@ class Judge:
             for time, seen in span if wish is not None else ():
                 met = time if ("runs" in seen) == wish else met
                 ends_unmet = ends and not wish and met < time == last
-                if time >= self.asked and (time - met > EARLY or ends_unmet):
+                if time >= self.asked and (time - max(met, repaired) > EARLY or ends_unmet):
                     return f"wanted {'lent' if wish else 'back'} from {span[0][0]:%H:%M}, and is not at {time:%H:%M}"
         return None
 
