@@ -157,7 +157,8 @@ class LendingRows:
         if kind is not MACHINES:
             return Context(announced)
         stale = schedule.summary.staleness(now) if schedule is not None else None
-        return Context(announced, Surroundings(self.leaders, stale, self._duplicates.of(key)), edited)
+        around = Surroundings(self.leaders, stale, self._duplicates.of(key), self._duplicates.is_shared(key))
+        return Context(announced, around, edited)
 
     def _judge(self, kind: LendableKind, obj: Object, schedule_id: str, edited: datetime) -> None:
         now = self._clock.now()

@@ -68,6 +68,7 @@ class Surroundings(NamedTuple):
 
     :param stale_schedule: the problem of a schedule whose controller has not reported an edit or a change.
     :param duplicate: the name of another enabled ScheduledMachine with the same server and the same schedule.
+    :param shared: another enabled ScheduledMachine has the same server, and may lend it first.
     :param cluster_lost: since when Cluster API cannot reach the workload cluster, by the Machine.
     :param drain_limit: when the timeout ends the drain that the Machine reports.
     """
@@ -75,6 +76,7 @@ class Surroundings(NamedTuple):
     leaders: Leaders = NO_LAPSE
     stale_schedule: Problem | None = None
     duplicate: str = ""
+    shared: bool = False
     cluster_lost: datetime | None = None
     drain_limit: datetime | None = None
 
@@ -265,7 +267,7 @@ def _not_joined(health: Health, status: Status, now: datetime) -> Problem | None
     is_joining = health.state is State.GRACE and whereabouts(status, health) is Whereabouts.JOINING
     if not is_joining or status.created is None or status.created >= now - REPORT_TIMEOUT:
         return None
-    message = f"the join that began at {rfc3339(status.created)} has not succeeded, so the next one may fail too"
+    message = f"the join that began at {rfc3339(status.created)} has not finished, so the next one is not certain"
     return Problem(Code.BLOCKED, Blocker.SERVER, message, status.created)
 
 

@@ -85,6 +85,10 @@ class Siblings:
         await self._list(machine.key.namespace)
         return self._duplicates.of(machine.key)
 
+    def is_shared(self, machine: Key) -> bool:
+        """Whether a sibling may lend the server. Only the namespaces that have been listed are known."""
+        return self._duplicates.is_shared(machine)
+
     async def _list(self, namespace: str) -> None:
         if namespace not in self._namespaces:
             self._namespaces.add(namespace)

@@ -25,15 +25,17 @@ from fivespot.lending.former_names import unexpired_reclaims
 from fivespot.lending.server_view import Servers, read_binding
 from fivespot.runtime import Clock, FivespotError, Key, Object
 from fivespot.runtime.objects import rfc3339
-from fivespot.views.blockers import Blocker, Surroundings, guard_stop_times
+from fivespot.views.blockers import Blocker, guard_stop_times
 from fivespot.views.explanation.explain import Explanation, explain
 from fivespot.views.explanation.for_owner import by_report, is_denied
-from fivespot.views.explanation.judge import Evaluated, judge_object
+from fivespot.views.explanation.judge import Evaluated, judge_object, with_siblings
 from fivespot.views.explanation.live import LiveInputs, SharedReads
 from fivespot.views.explanation.verdict import Settled
 from fivespot.views.facts import Claim, Fact, joined
-from fivespot.views.leaders import lapsed, read_leases
+from fivespot.views.leaders import Leaders, lapsed, read_leases
+from fivespot.views.siblings import Siblings
 from fivespot.views.summaries import summarize_machine
+from fivespot.views.whereabouts import Whereabouts, whereabouts
 
 from .annotation import Annotator, Outcome
 from .booking_events import booking_events
@@ -69,7 +71,7 @@ async def with_consequences(run: Annotator, outcomes: list[Outcome], changed: di
             # Without its Lease, only a report shows that a manager acts.
             wait_until = clock.monotonic() + _STATUS_TIMEOUT * (leases[0] is None and not run.dry_run)
             shared = SharedReads(run.session.snapshot.listed)
-            preview = _Preview(run, clock, wait_until, shared, Surroundings(lapsed(leases, clock.now())))
+            preview = _Preview(run, clock, wait_until, shared, lapsed(leases, clock.now()), Siblings(run.session))
             for number, (key, obj) in enumerate(changed.items()):
                 run.step(f"looking ahead for {number} of {len(changed)} machines")
                 consequences[key] = await preview.once_reported(obj, bookings.get(key)) or consequences[key]
@@ -96,7 +98,8 @@ class _Preview:
     clock: Clock
     wait_until: float
     shared: SharedReads
-    around: Surroundings
+    leaders: Leaders
+    siblings: Siblings
     lent: dict[str, tuple[Servers, dict[Key, Object]]] = field(default_factory=dict)
     unanswered: bool = False
 
@@ -121,8 +124,9 @@ class _Preview:
         """
         client = self.run.session.snapshot
         inputs = LiveInputs(client, None, self.shared)
+        obj = _just_written(obj, self.clock.now())
         evaluated = await judge_object(client, self.clock, obj, inputs, capi_version=None, answers=Answers())
-        evaluated = replace(evaluated, around=self.around)
+        evaluated = await with_siblings(evaluated, obj, self.siblings, self.leaders)
         explanation = explain(evaluated)
         if is_denied(explanation):
             explanation = by_report(explanation, summarize_machine(obj), None)
@@ -163,7 +167,7 @@ class _Preview:
             warning = "a reclaim from an earlier release blocks no other ScheduledMachine; end it and set it again"
             return _Consequences(in_use, (), warning)
         # B15.3: the sibling's Machine is removed as if the sibling had the reclaim itself.
-        prediction = await self.of_machine(_just_reclaimed(sibling, reclaims, self.clock.now()), booking)
+        prediction = await self.of_machine(_with_reclaims(sibling, reclaims), booking)
         if prediction is None:
             return _Consequences(in_use, (_see_why(sibling.key),))
         state = [Fact(Claim.REMARK, words=f"it {joined(prediction.place)}")] if prediction.place else []
@@ -171,11 +175,16 @@ class _Preview:
         return _Consequences(in_use, events, prediction.warning and f"{name}: {prediction.warning}")
 
 
-def _just_reclaimed(obj: Object, reclaims: Iterable[Reclaim], now: datetime) -> Object:
-    """Return an object as if these reclaims had been written to it now, so that no report on them is overdue."""
+def _with_reclaims(obj: Object, reclaims: Iterable[Reclaim]) -> Object:
+    body = obj.decode(truncate=True)
+    body["metadata"]["annotations"] = {**obj.head.annotations, **{each.key: each.encode() for each in reclaims}}
+    return Object.parse(msgspec.json.encode(body))
+
+
+def _just_written(obj: Object, now: datetime) -> Object:
+    """Date the change, so that no report on it is overdue. The API server does not date one that only removes."""
     body = obj.decode(truncate=True)
     metadata = body["metadata"]
-    metadata["annotations"] = {**obj.head.annotations, **{each.key: each.encode() for each in reclaims}}
     metadata["managedFields"] = [*metadata.get("managedFields", ()), {"time": rfc3339(now)}]
     return Object.parse(msgspec.json.encode(body))
 
@@ -207,6 +216,10 @@ def _blocked(explanation: Explanation, booking: Reclaim | None) -> str:
             return ""
         advice = f"unless the server answers again before the booking, run there: {TAKE_BACK_COMMAND}"
         return "; ".join([*said, advice])
+    is_joining = whereabouts(facts.status, explanation.health) is Whereabouts.JOINING
+    if is_joining and {each.reason for each in explanation.health.needing_attention} <= {Blocker.SERVER}:
+        # Nothing shows that the join fails, so there is nothing to report.
+        return "; ".join(said)
     take_back = [f"{each.problem}: {each.command}" for each in explanation.remedies if each.code == "TakeBack"]
     return "; ".join([*said, _TELL_OPERATORS, *take_back])
 

@@ -15,15 +15,13 @@ from fivespot.cli.cluster.server_time import server_clock
 from fivespot.cli.cluster.session import Session
 from fivespot.cli.cluster.targets import read_target, schedule_of
 from fivespot.cli.cluster.zones import RowZones, zones_for_rows
-from fivespot.lending.health import health_of
 from fivespot.lending.kinds import MACHINES, OPTIONAL
 from fivespot.runtime import METADATA, Cache, FivespotError, Object, Selector
 from fivespot.runtime.client.identity import identity
 from fivespot.runtime.clock import system_random
-from fivespot.views.blockers import Surroundings
 from fivespot.views.explanation.explain import Explanation, explain
 from fivespot.views.explanation.for_owner import by_report, is_denied
-from fivespot.views.explanation.judge import judge
+from fivespot.views.explanation.judge import judge, with_siblings
 from fivespot.views.explanation.live import SharedReads
 from fivespot.views.explanation.reported import ReportedExplanation, explain_reported
 from fivespot.views.explanation.schedule import ScheduleExplanation, explain_schedule
@@ -77,11 +75,9 @@ class WhyQuery:
         shared, leaders = SharedReads(session.snapshot.listed), await session.leaders(clock.now())
         for obj, _ in machines:
             evaluated = await judge(session.snapshot, clock, obj.key, capi_version=self.capi_version, shared=shared)
-            around = Surroundings(leaders, duplicate=await siblings.duplicate(obj, evaluated.reported))
-            sibling = await siblings.handback(obj, health_of(evaluated.reported, obj.head.generation))
             if user is None and (evaluated.snapshot.reclaim or evaluated.snapshot.own_pause):
                 user = await _user_name(session)
-            answer = explain(replace(evaluated, around=around, sibling=sibling), user or "")
+            answer = explain(await with_siblings(evaluated, obj, siblings, leaders), user or "")
             answers.append((obj, await with_nearest_schedule(session, answer, obj)))
             if len(answers) % 100 == 0:
                 step(f"{len(answers)} of {len(machines)} machines")

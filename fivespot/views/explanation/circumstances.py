@@ -95,6 +95,10 @@ def _next_lending(evaluated: Evaluated) -> Fact | None:
     now, next_transition, forecast = evaluated.snapshot.now, evaluated.announced, evaluated.forecast
     if not isinstance(evaluated.snapshot.world.resolution, Resolved):
         return None
+    if evaluated.around.shared:
+        # Of what keeps this ScheduledMachine back, only a reclaim binds the other one too.
+        until = forecast.released(now) if evaluated.plan.want is Want.RECLAIMED else None
+        return Fact(Claim.BACK_AT_LEAST, until) if until is not None and until > now else None
     starts = (each.start for each in forecast.lendings if each.start and each.start > now and not each.too_short)
     if (start := next(starts, None)) is not None:
         is_sure = start == next_transition and is_sure_to_lend(evaluated.schedule, evaluated.situation)

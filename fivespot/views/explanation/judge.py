@@ -21,8 +21,9 @@ from fivespot.lending.status import Status, mapping_at, text_at
 from fivespot.runtime import ApiError, Client, Clock, GroupKind, Head, Key, Object
 from fivespot.views.blockers import NOTHING_KNOWN, Blocker, Surroundings, blocker_of, health_at
 from fivespot.views.explanation.live import LiveInputs, SharedReads, Unread
+from fivespot.views.leaders import Leaders
 from fivespot.views.orders import Orders, read_orders
-from fivespot.views.siblings import SiblingHandback
+from fivespot.views.siblings import SiblingHandback, Siblings
 from fivespot.views.summaries import ScheduleSummary, summarize_schedule
 from fivespot.views.times import Return, planned_return, return_under_way
 
@@ -153,6 +154,14 @@ class ExplanationInputs(Inputs, Protocol):
 
     @property
     def unread(self) -> tuple[Unread, ...]: ...
+
+
+async def with_siblings(evaluated: Evaluated, machine: Object, siblings: Siblings, leaders: Leaders) -> Evaluated:
+    """Add what the Leases and the other ScheduledMachines for the same server tell."""
+    duplicate = await siblings.duplicate(machine, evaluated.reported)
+    handback = await siblings.handback(machine, health_of(evaluated.reported, machine.head.generation))
+    around = Surroundings(leaders, duplicate=duplicate, shared=siblings.is_shared(machine.key))
+    return replace(evaluated, around=around, sibling=handback)
 
 
 async def judge(

@@ -60,7 +60,7 @@ def remedies(evaluated: Evaluated, health: Health, blocker: Blocker | None, user
     # Nothing else helps while something blocks the machine.
     yield from solving(blocker_remedies(evaluated, health, blocker), *Code)
     if evaluated.sibling is not None and evaluated.sibling.problem in health.problems:
-        advice, command = "see how to check and confirm its server", f"fivespot why {evaluated.sibling.reported_by}"
+        advice, command = "see how to check its server", f"fivespot why {evaluated.sibling.reported_by}"
         yield Remedy("ExplainMachine", advice, command, solves=(Code.NOT_CONFIRMED,))
     if evaluated.holder is not None:
         advice = f"to see when the server comes back, ask about {evaluated.holder.key.name}"

@@ -273,3 +273,52 @@ def test_a_reclaim_through_an_idle_sibling_warns_without_a_manager(lab):
     lab.rig.do(lab.manager.kill())
     [answer] = lab.rig.json("reclaim copy --for 2h")
     assert "no manager" in answer["warning"]
+
+
+@pytest.mark.parametrize("dry_run", ["", "--dry-run"])
+@pytest.mark.parametrize("time", ["13:00", "20:00"])
+def test_the_end_of_a_reclaim_blames_no_manager_that_holds_its_lease(lab, time, dry_run):
+    lab.until(1, "12:00")
+    lab.lend({})
+    lab.until(1, time)
+    lab.run("reclaim lab-1 --for 2h")
+    lab.rig.wait(1800)
+    leave_lease(lab, MANAGER_LEASE)
+    [answer] = lab.rig.json(f"reclaim lab-1 --end {dry_run}")
+    assert answer.get("warning", "") == ""
+
+
+def test_a_reclaim_during_a_join_sends_nobody_to_the_operators(lab):
+    lab.until(1, "18:59")
+    lab.lend({"createAfterSeconds": 240})
+    lab.until(1, "19:02")
+    [answer] = lab.rig.json("reclaim lab-1 --for 2h")
+    assert "people who run" not in answer["warning"]
+
+
+def add_sibling_for_sundays(lab):
+    window = {"days": ["sun"], "start": "08:00", "end": "18:00"}
+    lab.rig.of(HOURS, "sundays").add({"timezone": "Europe/Berlin", "windows": [window]})
+    spec = lab.rig.named("lab-1").get()["spec"]
+    lab.rig.named("copy").add(spec | {"schedule": spec["schedule"] | {"name": "sundays"}})
+
+
+def test_a_server_that_two_schedules_lend_is_promised_only_for_its_reclaim(lab):
+    lent(lab)
+    add_sibling_for_sundays(lab)
+    lab.until(2, "12:00")
+    assert "until" not in lab.run("why copy").splitlines()[0]
+    lab.run("reclaim copy --for 2h")
+    lab.rig.wait(5)
+    assert "at least Tue 2027-03-02 14:00" in lab.run("why copy").splitlines()[0]
+
+
+def test_a_reclaim_warns_of_a_hand_back_that_a_sibling_has_not_confirmed(lab):
+    lab.until(1, "18:59")
+    lab.lend({}, enforceOnHost=False)
+    lab.until(1, "21:00")
+    add_sibling_for_sundays(lab)
+    lab.set_fault(1, "cut off")
+    lab.until(2, "08:00")
+    [answer] = lab.rig.json("reclaim copy --for 1h")
+    assert "default/lab-1" in answer["warning"]
