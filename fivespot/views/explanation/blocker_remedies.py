@@ -21,8 +21,7 @@ SEE_MANAGER: Final = f"kubectl -n {names.SYSTEM_NAMESPACE} get deployments,pods,
 
 def blocker_remedies(evaluated: Evaluated, health: Health, blocker: Blocker | None) -> Iterator[Remedy]:
     """Yield the remedy for what blocks a machine, and the way to get its server back meanwhile."""
-    head, status, want = evaluated.snapshot.head, evaluated.shown, evaluated.plan.want
-    is_unreachable = whereabouts(status, health) is Whereabouts.UNREACHABLE
+    head, status = evaluated.snapshot.head, evaluated.shown
     if blocker is Blocker.MANAGER:
         yield Remedy("CheckManager", "find out why no manager acts, and start one", SEE_MANAGER)
     elif blocker is Blocker.CLUSTER_API and evaluated.surroundings.cluster_lost is not None:
@@ -33,12 +32,18 @@ def blocker_remedies(evaluated: Evaluated, health: Health, blocker: Blocker | No
         yield Remedy("CheckClusterAPI", "find out why Cluster API does not act, and start it", command)
     elif blocker is Blocker.DUPLICATE:
         yield edit_spec("EditSpec", "if one of the two is a mistake, correct its address and hostID or remove it", head)
-    elif is_unreachable:
+    elif whereabouts(status, health) is Whereabouts.UNREACHABLE:
         advice = "check its power and network; to see what its guard has done, run on the server"
         yield Remedy("CheckServer", advice, "fivespot-host status")
     elif blocker is Blocker.SERVER and health.problem(Code.BLOCKED):
         advice = f"{LOST_ADVICE}; to see what Cluster API reports" if status.node else "see what the join waits for"
         yield Remedy("DescribeMachine", advice, f"kubectl -n {head.namespace} describe {MACHINES} {head.name}")
+    yield from _take_back(evaluated, health, blocker)
+
+
+def _take_back(evaluated: Evaluated, health: Health, blocker: Blocker | None) -> Iterator[Remedy]:
+    status, want = evaluated.shown, evaluated.plan.want
+    is_unreachable = whereabouts(status, health) is Whereabouts.UNREACHABLE
     is_asked_back = want.down and status.has_machine and not health.back
     # The guard of an unreachable server keeps the deadline that it has heard, but knows of no order since.
     is_cut_off = (status.node and health.problem(Code.BLOCKED)) or (is_unreachable and not want.by_schedule)

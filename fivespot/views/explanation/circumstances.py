@@ -93,7 +93,7 @@ def circumstances(evaluated: Evaluated, name: str, word: str, blocker: Blocker |
 def _next_lending(evaluated: Evaluated) -> Fact | None:
     """Say until when the server is back. It may be for longer, because a schedule announces only one change."""
     now, next_transition, forecast = evaluated.snapshot.now, evaluated.announced, evaluated.forecast
-    if not isinstance(evaluated.snapshot.world.resolution, Resolved):
+    if not isinstance(evaluated.snapshot.world.resolution, Resolved) or evaluated.holder_key is not None:
         return None
     if evaluated.around.shared:
         # Of what keeps this ScheduledMachine back, only a reclaim binds the other one too.

@@ -223,6 +223,7 @@ def _sibling_should_have_left(evaluated: Evaluated) -> bool:
 def _present_health(evaluated: Evaluated) -> Health:
     """Return the health from the dry run, or from the stored status if that is the one to go by."""
     health = evaluated.reported_health if evaluated.shown is evaluated.reported else _merged_health(evaluated)
+    health = evaluated.sibling.added_to(health) if evaluated.sibling else health
     return with_changed_host_id(health, evaluated.status.unconfirmed, server_of(mapping_at(evaluated.body, "spec")))
 
 
@@ -244,13 +245,12 @@ def _merged_health(evaluated: Evaluated) -> Health:
         by_code.setdefault(Code.OUT_OF_DATE, NO_MANAGER)
     if Code.LATE in by_code:
         by_code.pop(Code.AT_RISK, None)
-    merged = fresh._replace(
+    return fresh._replace(
         state=State.UNKNOWN if Code.UNREADABLE in by_code else fresh.state,
         problems=tuple(by_code[code] for code in Code if code in by_code),
         settled=fresh.settled and not head.deleting,
         awaited=reported.awaited,
     )
-    return evaluated.sibling.added_to(merged) if evaluated.sibling else merged
 
 
 def _settled(evaluated: Evaluated, health: Health) -> Settled:

@@ -81,7 +81,7 @@ def opening(facts: Circumstances, health: Health) -> Opening:
         return Opening(facts.name, where, (activity,), () if facts.deleting else overruling, problem)
     said, problem = problems[0]
     hold_is_harmless = health.problem(Code.HELD) and not health.late_back and not health.problem(Code.AT_RISK)
-    hold = (_hold(facts),) if hold_is_harmless else ()
+    hold = (_hold(facts, place),) if hold_is_harmless else ()
     return Opening(facts.name, where, said, (*further[len(said) :], *hold, *overruling), problem)
 
 
@@ -202,7 +202,7 @@ def if_past(instant: datetime | None, now: datetime) -> datetime | None:
 def _present_activity(facts: Circumstances, health: Health, place: Whereabouts) -> Fact | None:
     """Tell of a hold, a replacement, a hasty drain or a join that is under way; None if there is none."""
     if health.problem(Code.HELD):
-        return _hold(facts)
+        return _hold(facts, place)
     if place is Whereabouts.RETURNING and health.wanted:
         return Fact(Claim.REPLACED)
     if _is_on_short_notice(facts, health):
@@ -210,7 +210,9 @@ def _present_activity(facts: Circumstances, health: Health, place: Whereabouts) 
     return facts.progress if place is Whereabouts.JOINING else None
 
 
-def _hold(facts: Circumstances) -> Fact:
+def _hold(facts: Circumstances, place: Whereabouts) -> Fact:
+    if place is Whereabouts.RETURNING and not facts.running and not facts.status.raw.get("pausedByClusterAPI"):
+        return Fact(Claim.REMARK, words=f"{facts.hold}, but its removal had already begun")
     return Fact(Claim.DELETION_HELD if facts.deleting else Claim.HELD, words=facts.hold)
 
 

@@ -322,3 +322,23 @@ def test_a_reclaim_warns_of_a_hand_back_that_a_sibling_has_not_confirmed(lab):
     lab.until(2, "08:00")
     [answer] = lab.rig.json("reclaim copy --for 1h")
     assert "default/lab-1" in answer["warning"]
+
+
+def test_the_end_of_a_reclaim_is_named_while_a_sibling_still_has_the_server(lab):
+    lent(lab)
+    add_sibling_for_sundays(lab)
+    lab.until(1, "20:00")
+    lab.run("reclaim copy --for 2h")
+    lab.rig.wait(5)
+    assert "2027-03-01T21:00:00Z" in why(lab, "copy")["headline"]
+
+
+def test_a_hold_is_not_said_to_keep_a_machine_that_is_deleted(lab):
+    lent(lab, {"deleteAfterSeconds": 300})
+    lab.run("reclaim lab-1 --now --for 2h")
+    lab.rig.wait(30)
+    lab.run("reclaim lab-1 --end")
+    lab.run("hold lab-1 --for 1h")
+    lab.rig.wait(5)
+    headline = why(lab)["headline"]
+    assert ("held" in headline, Claim.HELD.wording.partition(",")[0] in headline.lower()) == (True, False)
