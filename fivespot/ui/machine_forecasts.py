@@ -124,7 +124,8 @@ class MachineForecasts:
         ends_as_planned = row.blocker == Blocker.DUPLICATE and situation.running
         removal_hangs = row.word == LATE and not situation.running
         # Under a hold, status does not report a join that fails. Nor does it tell that a sibling has lost the server.
-        join_may_hang = row.word == Whereabouts.JOINING and (row.paused or row.unconfirmed) and situation.running
+        has_no_node = row.word == Whereabouts.JOINING or row.not_joined
+        join_may_hang = has_no_node and (row.paused or row.unconfirmed) and situation.running
         may_not_answer = join_may_hang or row.word == Whereabouts.NOT_CONFIRMED
         is_held_up = bool(row.blocker) or removal_hangs or may_not_answer or self._waits_for_sibling(row, situation)
         return replace(row, forecast=group.row_id if not is_held_up or ends_as_planned else "")

@@ -145,6 +145,7 @@ def read_lending(obj: Object, kind: LendableKind, now: datetime, context: Contex
         held_until=stamp(_end_of_hold(situation)) if pause else None,
         overdue_since=stamp(overdue_since(status, health)),
         word=str(state_word(status, health, orders, now)),
+        not_joined=_has_not_joined(status, reported, situation),
         **_state_fields(status, reported),
         **_problem_fields(health),
         **_return_fields(situation, status, health, now),
@@ -179,7 +180,6 @@ def _state_fields(status: Status, health: Health) -> dict[str, Any]:
         "back": health.back,
         "vacated": stamp(health.vacated),
         "silent_since": stamp(unreachable_since(status, health)),
-        "not_joined": _has_not_joined(status, health),
         "cleanup": stamp(status.next_cleanup),
         "entered": stamp(_state_entered_at(status, health)),
     }
@@ -191,13 +191,14 @@ def _state_fields(status: Status, health: Health) -> dict[str, Any]:
     return fields
 
 
-def _has_not_joined(status: Status, health: Health) -> bool:
+def _has_not_joined(status: Status, health: Health, situation: Situation) -> bool:
     if status.node or status.target:
         return False
-    if health.state is State.DRAINING:
+    if health.state is State.DRAINING and not situation.running:
         return health.teardown_due is not None and health.vacated is None
     broke_off = (host := status.host) is not None and bool(host.unconfirmed_reason)
-    return health.state is State.STARTING and not broke_off and any(map(health.problem, (Code.LATE, Code.FAILED)))
+    has_failed = not broke_off and any(map(health.problem, (Code.LATE, Code.FAILED)))
+    return has_failed and health.state in (State.STARTING, State.DRAINING)
 
 
 def _problem_fields(health: Health) -> dict[str, Any]:
@@ -213,10 +214,9 @@ def _problem_fields(health: Health) -> dict[str, Any]:
 def _return_fields(situation: Situation, status: Status, health: Health, now: datetime) -> dict[str, Any]:
     """Return what blocks a machine, and the times of its return that no forecast has."""
     blocker = blocker_of(status, health)
-    fields: dict[str, Any] = {}
-    if blocker is not None:
-        stops = guard_stop_times(status, health, blocker)
-        fields.update(blocker=blocker.value, guard_stop=stamp(stops.pop()) if len(stops) == 1 else None)
+    fields: dict[str, Any] = {"blocker": blocker.value} if blocker is not None else {}
+    if blocker is not None and len(stops := guard_stop_times(status, health, blocker)) == 1:
+        fields.update(guard_stop=stamp(stops.pop()))
     if blocker not in (None, Blocker.DUPLICATE) or not status.has_machine:
         return fields
     # The deadline does not apply to a machine that is removed for another cause, such as a reclaim.
