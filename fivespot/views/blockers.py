@@ -99,12 +99,16 @@ def blocker_of(status: Status, health: Health) -> Blocker | None:
         return Blocker.MANAGER
     if (problem := health.problem(Code.OUT_OF_DATE) or health.problem(Code.BLOCKED)) is not None:
         return Blocker(problem.reason)
+    return Blocker.SERVER if _server_fails(status, health) else None
+
+
+def _server_fails(status: Status, health: Health) -> bool:
     fails = any(each.reason in _SERVER_FAILS or _is_late_join(status, each) for each in health.problems)
     place = whereabouts(status, health)
     # Only the end of a join shows that a server answers again.
     is_retried = place is Whereabouts.JOINING and health.not_confirmed
     has_not_answered = is_retried or place in (Whereabouts.UNREACHABLE, Whereabouts.NOT_CONFIRMED)
-    return Blocker.SERVER if fails or has_not_answered else None
+    return fails or has_not_answered
 
 
 def _is_late_join(status: Status, problem: Problem) -> bool:
@@ -157,7 +161,8 @@ def health_at(
         or _idle_cluster_api(health, status, orders, around, now)
     )
     has_the_server = health.wanted and status.has_machine
-    duplicate = None if has_the_server else _duplicate(around.duplicate)
+    # A duplicate only keeps a lending from beginning, so it must not hide a server that fails.
+    duplicate = None if has_the_server or _server_fails(status, health) else _duplicate(around.duplicate)
     blocked = _cut_off(health, status) or _not_joined(health, status, now) or duplicate
     health = health.with_problem(idle).with_problem(blocked)
     if orders.hold_is_over(status, health, now) and blocker_of(status, health) in (Blocker.MANAGER, Blocker.SCHEDULE):

@@ -45,6 +45,7 @@ RARE_SITUATIONS = {
     1100654: "a host leaves its set during an outage that has just ended",
     1100782: "a kill switch leaves no time for the receipt",
     10000022: "a hold keeps a Machine that never joined, and whose host has left its set",
+    10000318: "a duplicate is added for a server whose hand-back is not confirmed",
     10700180: "a hold ends while no manager runs",
     10700356: "a hold hides that a join fails",
 }

@@ -207,7 +207,7 @@ def _of_booking(evaluated: Evaluated, booking: Reclaim, *, stuck: bool) -> tuple
 def _blocked(explanation: Explanation, booking: Reclaim | None) -> str:
     """Say what keeps the change from having its effect, and what to do; "" if nothing does."""
     facts = explanation.circumstances
-    if not facts.stuck:
+    if not facts.stuck and facts.word != Whereabouts.NOT_CONFIRMED:
         return ""
     said = [fact.what for fact in explanation.opening.cause]
     stops = guard_stop_times(facts.status, explanation.health, facts.blocker)
