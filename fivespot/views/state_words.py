@@ -31,7 +31,8 @@ def state_word(status: Status, health: Health, orders: Orders, now: datetime | N
         return place if now is not None and drains_on_short_notice(status, health, orders, now) else LATE
     if blocker is Blocker.MANAGER:
         return WITHOUT_MANAGER
-    if blocker is Blocker.CLUSTER_API and (place in _MOVING or _guard_may_have_acted(status, health, now)):
+    may_be_moving = place in (*_MOVING, Whereabouts.USED_BY_OTHER)
+    if blocker is Blocker.CLUSTER_API and (may_be_moving or _guard_may_have_acted(status, health, now)):
         return WITHOUT_CLUSTER_API
     if place in _MOVING and blocker is Blocker.SCHEDULE:
         # The manager is the controller of most schedules, so the join or the drain may be long over.

@@ -201,7 +201,11 @@ def _of_booking(evaluated: Evaluated, booking: Reclaim, *, stuck: bool) -> tuple
         # This user may not read the schedule, which is thus known for this instant only.
         windows = [Window(now, now)]
     events = booking_events(booking, evaluated.situation, windows, now)
-    return tuple(each for each in events if not stuck or each.claim not in (Claim.DRAIN_BEGINS, Claim.DRAIN_MAY_BEGIN))
+    if not stuck:
+        return tuple(events)
+    # Of a blocked machine, only the booking's own times are certain.
+    certain = (each for each in events if each.claim not in (Claim.DRAIN_BEGINS, Claim.DRAIN_MAY_BEGIN))
+    return tuple(Fact(Claim.BOOKING_ENDS, e.at) if e.claim is Claim.BOOKING_ENDS_IDLY else e for e in certain)
 
 
 def _blocked(explanation: Explanation, booking: Reclaim | None) -> str:

@@ -78,9 +78,7 @@ def _schedule_events(evaluated: Evaluated, facts: Circumstances) -> Iterator[Fac
     resolution, name = snapshot.world.resolution, snapshot.spec.schedule.name
     if isinstance(resolution, Unresolved):
         yield Fact(Claim.REMARK, words="its schedule is read again on every change, and every minute", minor=True)
-    if not isinstance(resolution, Resolved) or at is None or at <= snapshot.now:
-        return
-    if facts.blocker in (Blocker.MANAGER, Blocker.SCHEDULE):
+    if not isinstance(resolution, Resolved) or at is None or at <= snapshot.now or evaluated.unattended:
         return
     if resolution.active:
         yield _closing(evaluated, facts, at)

@@ -96,16 +96,17 @@ def _is_on_short_notice(facts: Circumstances, health: Health) -> bool:
 
 
 def _place(facts: Circumstances, health: Health, place: Whereabouts) -> Iterator[Fact]:
+    is_last_report = facts.word == WITHOUT_CLUSTER_API and (health.lent or place is Whereabouts.USED_BY_OTHER)
     if health.back and health.vacated is not None and not health.late_back:
         yield _back(facts, health)
     elif health.late_back and facts.word in (LATE, WITHOUT_MANAGER):
         yield _overdue(facts, health)
-    elif facts.word in (WITHOUT_MANAGER, Whereabouts.UNKNOWN) or (facts.word == WITHOUT_CLUSTER_API and health.lent):
+    elif facts.word in (WITHOUT_MANAGER, Whereabouts.UNKNOWN) or is_last_report:
         yield _last_reported(health, place)
     elif place is Whereabouts.UNREACHABLE:
         yield Fact(Claim.UNREACHABLE, if_past(unreachable_since(facts.status, health), facts.now))
         stops_later = all(stop is not None and stop > facts.now for stop in _guard_times(facts, health))
-        yield Fact(Claim.COUNTS_AS_LENT if stops_later else Claim.MAY_NOT_BE_BACK)
+        yield Fact(Claim.COUNTS_AS_LENT if stops_later and facts.running else Claim.MAY_NOT_BE_BACK)
     elif place is Whereabouts.USED_BY_OTHER:
         other = text_at(facts.status.raw, "serverInUseBy")
         yield Fact(Claim.SHARED, words=f"{other}, which {'still ' * health.wanted}has it")
