@@ -9,7 +9,7 @@ from datetime import timedelta
 from enum import Enum, auto
 from itertools import groupby
 
-from .truth_plan import BYSTANDER, CLUSTER_API_DOWN, HOST, MANAGER_DOWN, MINUTE, OF_SERVER, TIMED
+from .truth_plan import BYSTANDER, CLUSTER_API_DOWN, HOST, MANAGER_DOWN, MINUTE, OF_SERVER, RECLAIMS, TIMED
 
 STEP = timedelta(seconds=15)
 """Between two looks at the servers while something happens."""
@@ -151,10 +151,14 @@ class Judge:
             ends = last < self.record.seen[-1][0]
             for time, seen in span if wish is not None else ():
                 met = time if ("runs" in seen) == wish else met
-                ends_unmet = ends and not wish and met < time == last
+                ends_unmet = ends and not wish and met < time == last and self._is_kept(time)
                 if time >= self.asked and (time - max(met, repaired) > EARLY or ends_unmet):
                     return f"wanted {'lent' if wish else 'back'} from {span[0][0]:%H:%M}, and is not at {time:%H:%M}"
         return None
+
+    def _is_kept(self, time):
+        """A gap in the schedule that is shorter than the grace period rightly leaves the server lent."""
+        return self.host != BYSTANDER and self.story.has(*RECLAIMS, "booking", time=time)
 
     # Whether a view may hedge
 
