@@ -229,6 +229,9 @@ def _not_begun(status: Status, orders: Orders, now: datetime) -> Problem | None:
     created = status.created if machine.reason == _NO_READY_CONDITION else None
     is_untouched = _is_deleted_and_ready(status) and not _may_be_just_deleted(status, orders, now)
     deleted = (orders.drain_start(status) or status.start_requested) if is_untouched else None
+    if deleted is not None and deleted > (orders.reported or now) + _REACTION_TIME:
+        # It was reported as deleted before that time, so an order that has been changed since skipped the grace period.
+        deleted = status.shutdown_requested
     for since, work in ((deleted, "removal"), (created, "join")):
         if since is not None and since < now - REPORT_TIMEOUT:
             message = f"nothing shows that Cluster API has begun the {work} that was due at {rfc3339(since)}"

@@ -40,10 +40,13 @@ class Orders(NamedTuple):
         is_wanted = status.condition(ConditionType.SCHEDULED).is_true
         if status.handback_start is not None and status.handback_start >= begun - SLACK and not is_wanted:
             return status.handback_start
+        # The Machine ceased to be ready when it was deleted, whatever has delayed or hastened that.
+        ready = status.condition(ConditionType.MACHINE_READY)
+        if not ready.is_true and ready.since is not None and ready.since >= begun:
+            return ready.since
         has_grace = evaluate_controls(begun, self.own).grace
         planned = begun + max(self.terms.grace, self.terms.shortest_grace) if has_grace else begun
-        # A hold or the rate limit may have delayed it. The Machine ceased to be ready when it was deleted.
-        return max(planned, status.condition(ConditionType.MACHINE_READY).since or planned)
+        return max(planned, ready.since or planned)
 
     def unreported(self, status: Status, health: Health, now: datetime) -> str:
         """Name an order that a working manager would have reported by now; "" if there is none."""

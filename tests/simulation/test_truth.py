@@ -44,6 +44,8 @@ RARE_SITUATIONS = {
     1000935: "a reclaim ends a minute before the drain",
     1100654: "a host leaves its set during an outage that has just ended",
     1100782: "a kill switch leaves no time for the receipt",
+    1300118: "a reclaim gets a grace period after its Machine was deleted, while Cluster API is down",
+    1300610: "an override ends a minute before the schedule opens",
     2000714: "a sibling is to join while Cluster API is down",
     2001123: "a server is cut off as its drain ends",
     2001453: "a server is booked after its guard has freed it without a manager",

@@ -342,3 +342,12 @@ def test_a_hold_is_not_said_to_keep_a_machine_that_is_deleted(lab):
     lab.rig.wait(5)
     headline = why(lab)["headline"]
     assert ("held" in headline, Claim.HELD.wording.partition(",")[0] in headline.lower()) == (True, False)
+
+
+def test_the_end_of_a_reclaim_does_not_move_the_drain_that_it_began(lab):
+    lent(lab, {"deleteAfterSeconds": 580})
+    lab.run("reclaim lab-1 --now --for 2h")
+    lab.rig.wait(420)
+    lab.run("reclaim lab-1 --end")
+    lab.rig.wait(5)
+    assert "2027-03-01T18:15:0" in why(lab)["headline"]
