@@ -25,6 +25,7 @@ from fivespot.views.explanation.brief import brief
 from fivespot.views.explanation.document import to_json
 from fivespot.views.explanation.explain import Explanation
 from fivespot.views.explanation.verdict import Settled
+from fivespot.views.facts import Claim
 from harness import ManagerProcess
 from harness.providers import PROVIDER_GROUP, ProviderKind
 from support import eventually
@@ -121,7 +122,7 @@ def test_a_machine_from_down_over_up_to_the_end_of_its_grace(rig: Rig, why: Why)
     rig.wait_phase("Active", "MachineCreated")
     found = why()
     agrees(rig, found)
-    assert found.headline.startswith(f"{rig.namespace}/web has been joining the cluster")
+    assert found.opening.place[0].claim is Claim.JOINING
     assert f"kubectl -n {rig.namespace} describe machines.cluster.x-k8s.io web" in commands(found)
 
     rig.node_ready()
