@@ -77,6 +77,22 @@ def test_a_field_that_the_version_of_another_manager_lacks_cannot_be_applied(kin
     assert refused.message.endswith(".spec.new: field not declared in schema")
 
 
+def test_duplicates_in_a_set_of_another_managers_version_cannot_be_applied(kind: Defined, ns: str) -> None:
+    apply(kind, ns, {"note": "x"}).ok()
+    assert apply(kind, ns, {"names": ["x", "x"]}, "v2", "two").status == 500
+
+
+@pytest.mark.parametrize(("tags", "recorded"), [(["x", "y"], True), (["x", "x"], False)])
+def test_duplicates_in_an_ignored_spec_keep_a_status_from_being_recorded(
+    kind: Defined, ns: str, tags: list[str], recorded: bool
+) -> None:
+    apply(kind, ns, {"note": "x"}).ok()
+    patch = {"spec": {"tags": tags}, "status": {"count": 1}}
+    patched = kind.target.patch(f"{kind.path(ns, 'v2')}/a/status", patch, fieldManager="patcher")
+    assert patched.ok()["status"] == {"count": 1}
+    assert ("patcher" in owners(patched)) == recorded
+
+
 def test_an_object_that_is_no_longer_applied_goes_with_its_defaults(kind: Defined, ns: str) -> None:
     assert apply(kind, ns, {"note": "x", "limits": {"a": "a"}}).ok()["spec"]["limits"] == {"a": "a", "b": "b"}
     assert apply(kind, ns, {"note": "x"}).ok()["spec"] == {"note": "x"}

@@ -136,16 +136,16 @@ def write_managers(metadata: dict[str, Any], managers: FieldManagers) -> None:
 def version_misfit(
     old: Mapping[str, Any], new: Mapping[str, Any], served: Served, versions: Mapping[str, Served]
 ) -> str:
-    """Describe a field of a write that the version of an earlier manager does not have; "" if there is none.
+    """Describe a part of a write that does not fit the version of an earlier manager; "" if there is none.
 
-    kube-apiserver reads both states in the version of each manager. For such a field it refuses an apply, and carries
-    out any other write without recording it in ``managedFields``.
+    kube-apiserver reads both states in the version of each manager, and allows no duplicate keys there. For such a part
+    it refuses an apply, and carries out any other write without recording it in ``managedFields``.
     """
     if len(versions) == 1:
         return ""
     used = {entry.get("apiVersion", "").rpartition("/")[2] for entry in old["metadata"].get("managedFields") or ()}
     nodes = [with_metadata(each.node) for name, each in versions.items() if name in used and name != served.name]
-    problems = (misfit(without_managed_fields(state), node) for node in nodes for state in (old, new))
+    problems = (misfit(without_managed_fields(state), node, unique=True) for node in nodes for state in (old, new))
     return next(filter(None, problems), "")
 
 
