@@ -15,7 +15,7 @@ import signal
 import threading
 import time
 from collections import Counter
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager
 from dataclasses import dataclass, field
@@ -193,6 +193,11 @@ class Pair:
             for each in self.api.list(api_version, kind, self.namespace)
         }
 
+    def delete_children(self, keys: Iterable[tuple[str, str]]) -> None:
+        api_versions = {kind: api_version for api_version, kind in CHILDREN}
+        for kind, name in keys:
+            self.api.delete(api_versions[kind], kind, name, self.namespace, missing_ok=True)
+
     def settled_children(self) -> dict[tuple[str, str], Json]:
         """Return the children once nobody has changed them for a moment."""
 
@@ -237,10 +242,11 @@ def freeze(pair: Pair, point: Point) -> Harm:
     kept = {key for key, meta in found.items() if key in wanted and meta["uid"] == wanted[key]["uid"]}
     deleted = sum(key not in kept or "deletionTimestamp" in found[key] for key in wanted)
     owners = {each["metadata"]["uid"] for each in pair.api.list(*MACHINE, pair.namespace)}
-    orphaned = sum(meta["annotations"][ANNOTATION_UID] not in owners for meta in found.values())
-    return Harm(
-        deleted, len(found.keys() - wanted.keys()), orphaned, len(said(leader, "write not sent")) - before, late
-    )
+    orphans = [key for key, meta in found.items() if meta["annotations"][ANNOTATION_UID] not in owners]
+    # The manager searches for orphans only every ten minutes, and the next freeze needs an empty namespace.
+    pair.delete_children(orphans)
+    held_back = len(said(leader, "write not sent")) - before
+    return Harm(deleted, len(found.keys() - wanted.keys()), len(orphans), held_back, late)
 
 
 def _creating(pair: Pair) -> tuple[Callable[[Pair], None], float]:
