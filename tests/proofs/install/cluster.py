@@ -6,6 +6,8 @@ import contextlib
 import http.client
 import json
 import os
+import secrets
+import shutil
 import ssl
 import tempfile
 import traceback
@@ -44,8 +46,8 @@ def steps(
             require(*programs)
             if needs_root and os.geteuid():
                 raise ReleaseError("runc needs root to run a container as another user")
-            with tempfile.TemporaryDirectory(prefix="fivespot-proof-") as scratch:
-                for fact in script(Path(scratch)):
+            with _scratch_folder() as scratch:
+                for fact in script(scratch):
                     say(": ".join(fact))
                     facts.append(fact)
         except (AssertionError, RuntimeError) as error:
@@ -54,6 +56,17 @@ def steps(
         return Result(facts)
 
     return prove
+
+
+@contextlib.contextmanager
+def _scratch_folder() -> Iterator[Path]:
+    """podman names an image after its path, and refuses the underscores that tempfile's names may begin with."""
+    folder = Path(tempfile.gettempdir()) / f"fivespot-proof-{secrets.token_hex(4)}"
+    folder.mkdir(mode=0o700)
+    try:
+        yield folder
+    finally:
+        shutil.rmtree(folder)
 
 
 class BareCluster(Environment):
