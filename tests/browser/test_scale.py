@@ -34,9 +34,14 @@ WANTED = {
     "lastTransitionTime": "2026-11-25T07:00:00Z",
 }
 
-_SHOWN_AT = """text => new Promise(resolve => {
-    const look = () => document.querySelector('.figure')?.textContent === text
-        ? requestAnimationFrame(() => resolve(performance.now())) : setTimeout(look, 10);
+_SHOWN_AT = """text => new Promise((resolve, reject) => {
+    const end = performance.now() + 60_000;
+    const look = () => {
+        const shown = document.querySelector('.figure')?.textContent;
+        if (shown === text) requestAnimationFrame(() => resolve(performance.now()));
+        else if (performance.now() > end) reject(new Error(`the page shows "${shown}"`));
+        else setTimeout(look, 10);
+    };
     look();
 })"""
 _SET_HIDDEN = """hidden => {
@@ -139,7 +144,7 @@ def load(page: Page) -> Meter:
     report("First contentful paint", f"{painted:.0f} ms")
     meter = Meter(page)
     used, began = meter.milliseconds(), page.evaluate("document.forms[0].requestSubmit(), performance.now()")
-    taken = page.evaluate(_SHOWN_AT, "0 of 5,000 back") - began
+    taken = page.evaluate(_SHOWN_AT, "0 of 5,000 back, 5,000 not reported") - began
     report(
         "From signing in to 5,000 machines", f"{taken:.0f} ms; {meter.milliseconds() - used:.0f} ms of CPU in the page"
     )
