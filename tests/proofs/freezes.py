@@ -4,21 +4,20 @@ Every freeze wants the opposite of what the leader was doing by the time it wake
 closed are wanted again, those that were being created are not. Another manager has done all that is left to do by then,
 so whatever changes afterwards is the work of the one that slept.
 
-One pair of managers runs on kubernetes-asyncio, which may still send the requests that it had begun.
+One pair of managers runs on kubernetes-asyncio.
 """
 
 from __future__ import annotations
 
 import os
-import re
 import signal
 import threading
 import time
 from collections import Counter
-from collections.abc import Callable, Iterable, Iterator, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager
-from dataclasses import dataclass, field
+from dataclasses import dataclass
 from itertools import count, islice
 from random import Random
 from typing import Any, Final
@@ -81,24 +80,18 @@ class Harm:
     :ivar created: objects that nobody wants.
     :ivar orphaned: objects whose ScheduledMachine does not exist.
     :ivar held_back: writes that the woken leader tried and did not send.
-    :ivar late: writes that it did send, by ScheduledMachine.
+    :ivar late: writes that it did send.
     """
 
     deleted: int = 0
     created: int = 0
     orphaned: int = 0
     held_back: int = 0
-    late: Counter[str] = field(default_factory=Counter)
-
-    def is_allowed(self, client: str, point: Point) -> bool:
-        if client == "fivespot" or not self.late:
-            return not (self.deleted or self.created or self.orphaned)
-        # A run sends at most two requests at a time, and none while it waits for the end of a grace period.
-        return point.work != "grace" and max(self.late.values()) <= 2
+    late: int = 0
 
     def __str__(self) -> str:
         changed = f"{self.deleted} wanted objects deleted, {self.created} unwanted objects created"
-        return f"{changed}, {self.orphaned} orphaned, {self.held_back} writes held back, {self.late.total()} sent"
+        return f"{changed}, {self.orphaned} orphaned, {self.held_back} writes held back, {self.late} sent"
 
 
 class Pair:
@@ -150,14 +143,10 @@ class Pair:
             os.kill(leader.pid, signal.SIGCONT)
         eventually(lambda: len(said(leader, "standing by")) > before, 30, what="the frozen one stands by")
 
-    def writes(self, since: int) -> list[tuple[str, str]]:
-        """Return the managers' writes since a mark of the audit log, as the token's id and the ScheduledMachine."""
+    def writes(self, since: int) -> list[str]:
+        """Return the id of the token of each write of the managers since a mark of the audit log."""
         events = select(self.plane.audit(since=since), user=MANAGER_USER, verbs=WRITES, namespace=self.namespace)
-        return [
-            (event["user"]["extra"][_TOKEN_ID][0], "".join(re.findall(r"^web-\d+", event["objectRef"].get("name", ""))))
-            for event in events
-            if event["objectRef"]["resource"] != "events"
-        ]
+        return [event["user"]["extra"][_TOKEN_ID][0] for event in events if event["objectRef"]["resource"] != "events"]
 
     # The machines -------------------------------------------------------------------------------------------------
 
@@ -192,11 +181,6 @@ class Pair:
             for api_version, kind in CHILDREN
             for each in self.api.list(api_version, kind, self.namespace)
         }
-
-    def delete_children(self, keys: Iterable[tuple[str, str]]) -> None:
-        api_versions = {kind: api_version for api_version, kind in CHILDREN}
-        for kind, name in keys:
-            self.api.delete(api_versions[kind], kind, name, self.namespace, missing_ok=True)
 
     def settled_children(self) -> dict[tuple[str, str], Json]:
         """Return the children once nobody has changed them for a moment."""
@@ -234,19 +218,18 @@ def freeze(pair: Pair, point: Point) -> Harm:
         time.sleep(max(0.0, frozen_at + _GRACE_SECONDS + 0.5 - time.monotonic()) if point.work == "grace" else 0.0)
         wanted = pair.settled_children()
         before = len(said(leader, "write not sent"))
-        leaders_token, _ = pair.writes(begun)[0]
+        leaders_token = pair.writes(begun)[0]
         woken = pair.plane.audit_log.mark()
     time.sleep(_OBSERVED_SECONDS)
-    late = Counter(name for token, name in pair.writes(woken) if token == leaders_token)
+    late = pair.writes(woken).count(leaders_token)
     found = pair.children()
     kept = {key for key, meta in found.items() if key in wanted and meta["uid"] == wanted[key]["uid"]}
     deleted = sum(key not in kept or "deletionTimestamp" in found[key] for key in wanted)
     owners = {each["metadata"]["uid"] for each in pair.api.list(*MACHINE, pair.namespace)}
-    orphans = [key for key, meta in found.items() if meta["annotations"][ANNOTATION_UID] not in owners]
-    # The manager searches for orphans only every ten minutes, and the next freeze needs an empty namespace.
-    pair.delete_children(orphans)
-    held_back = len(said(leader, "write not sent")) - before
-    return Harm(deleted, len(found.keys() - wanted.keys()), len(orphans), held_back, late)
+    orphaned = sum(meta["annotations"][ANNOTATION_UID] not in owners for meta in found.values())
+    return Harm(
+        deleted, len(found.keys() - wanted.keys()), orphaned, len(said(leader, "write not sent")) - before, late
+    )
 
 
 def _creating(pair: Pair) -> tuple[Callable[[Pair], None], float]:
@@ -344,7 +327,7 @@ def freezes(budget: Budget) -> Result:
             total.orphaned += done.orphaned
             total.held_back += done.held_back
             total.late += done.late
-            if not done.is_allowed(pair.client, point):
+            if done.deleted or done.created or done.orphaned:
                 failures.append(f"{case} +{point.delay:g} s: {done}")
 
     with ControlPlane(crds=read_crds(REPOSITORY / "manifests" / "crds")) as plane:
@@ -353,7 +336,7 @@ def freezes(budget: Budget) -> Result:
         provider = ProviderKind(plane.api, "Played")
         provider.install()
         _run_pairs([Pair(plane, provider, number) for number in range(_PAIRS)], work_on, stopping)
-    return Result(_facts(tried, harm), failures, summary=f"All {tried.total()} freezes pass.")
+    return Result(_facts(tried, harm), failures, summary=f"None of {tried.total()} freezes does harm.")
 
 
 def _allow_leases(api: Api) -> None:

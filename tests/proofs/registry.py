@@ -77,8 +77,8 @@ PROOFS = (
     ),
     Proof(
         "freezes",
-        "A leader that was frozen changes nothing that another leader has decided meanwhile, on the real API server. "
-        "On kubernetes-asyncio, it sends no more requests than it can have begun.",
+        "A leader that was frozen changes nothing that another leader has decided meanwhile, on the real API server "
+        "and with either client.",
         freezes,
         900.0,
     ),

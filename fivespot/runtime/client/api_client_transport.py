@@ -8,6 +8,7 @@ import json
 import weakref
 from collections.abc import Iterator, Mapping
 from contextlib import contextmanager
+from contextvars import ContextVar
 from dataclasses import replace
 from datetime import datetime
 from functools import partial
@@ -25,6 +26,9 @@ from .lines import LineStream
 from .responses import one_line
 from .transport import Request, Response, SendPermit
 
+_current_permit: ContextVar[SendPermit | None] = ContextVar("current_permit", default=None)
+"""The permit of the request that the library is sending. The library has no argument that reaches aiohttp's hooks."""
+
 
 class _CertificateError(errors.ConnectError):
     """The server's certificate is not trusted, as after a change of the cluster's CA."""
@@ -33,8 +37,8 @@ class _CertificateError(errors.ConnectError):
 class ApiClientTransport:
     """Sends each request with the ``api_client`` of the current access, and once more if a 401 renews that.
 
-    A permit is checked before a request is handed to the library, and its end cancels the request. Unlike
-    :class:`HttpTransport`, this one cannot check the permit when the bytes are sent.
+    A permit is checked when aiohttp writes a request, and its end cancels the request. Unlike with
+    :class:`HttpTransport`, the rest of a request that the kernel could not take at once is sent all the same.
 
     :param borrowed: an ``ApiClient`` that its owner closes. All others are closed once they are replaced and idle.
     """
@@ -94,6 +98,7 @@ class ApiClientTransport:
         if present := self.credentials.present:
             await self._close_idle_clients(but=present.api_client)
         access = await load(now)
+        _install_permit_check(access.api_client)
         if access.api_client is not self._borrowed:
             self._owned.add(access.api_client)
         return access
@@ -153,6 +158,7 @@ class _Exchange(LineStream):
             headers, body = _content(request)
             # aiohttp looks up names and proxies in threads, and those of the calling run may all hang.
             caller = current_caller.set(Caller(_Exchange))
+            permit = _current_permit.set(request.permit)
             try:
                 # aiohttp's limits do not cover the library's hook that refreshes a token.
                 async with asyncio.timeout(limits.total or limits.connect + limits.read) as self._sending:
@@ -169,6 +175,7 @@ class _Exchange(LineStream):
                     )
             finally:
                 self._sending = None
+                _current_permit.reset(permit)
                 current_caller.reset(caller)
         # The library follows redirects. The page at their end must not pass for the answer to a write.
         head = response.history[0] if response.history else response
@@ -200,6 +207,25 @@ class _Exchange(LineStream):
                 self.request.permit.check()
             # aiohttp's errors can hold the request's headers, and the password of a proxy.
             raise _transport_error(error, self.access, answered=self._response is not None) from None
+
+
+def _install_permit_check(api: ApiClient) -> None:
+    """Have a client check the current permit before it writes. aiohttp does not yield between hook and write."""
+    session = getattr(api.rest_client, "pool_manager", None)
+    if not isinstance(session, aiohttp.ClientSession):
+        return  # The program has replaced the session, so only the check at the start of a request applies.
+    if any(_check_current_permit in trace.on_request_chunk_sent for trace in session.trace_configs):
+        return
+    trace = aiohttp.TraceConfig()
+    trace.on_request_headers_sent.append(_check_current_permit)
+    trace.on_request_chunk_sent.append(_check_current_permit)
+    trace.freeze()
+    session.trace_configs.append(trace)
+
+
+async def _check_current_permit(*_: object) -> None:
+    if (permit := _current_permit.get()) is not None:
+        permit.check()
 
 
 def _content(request: Request) -> tuple[dict[str, str], Any]:

@@ -238,7 +238,7 @@ def test_a_leader_that_slept_through_the_end_of_a_grace_period_deletes_no_machin
 @pytest.mark.contract("B5.5")
 @pytest.mark.parametrize("after", [0.0, 0.03, 0.1])
 def test_a_leader_that_slept_while_it_was_creating_leaves_nothing_behind(
-    client: str, proxy: Proxy, pair: tuple[ManagerProcess, ManagerProcess], rig: Rig, after: float
+    proxy: Proxy, pair: tuple[ManagerProcess, ManagerProcess], rig: Rig, after: float
 ) -> None:
     rig.create()
     rig.wait_phase("Inactive", "ScheduleInactive")
@@ -251,7 +251,5 @@ def test_a_leader_that_slept_while_it_was_creating_leaves_nothing_behind(
         rig.wait_gone()
         woken = time.monotonic()
     attempts = [seen for seen in proxy.seen if seen.at >= woken and is_write(seen.method, seen.path)]
-    if client == "fivespot":
-        assert not attempts
-    assert len(attempts) <= 2, "it finishes at most the two requests that a run has under way"
-    rig.wait_gone(120 if attempts else 5)
+    assert not attempts
+    rig.wait_gone(5)

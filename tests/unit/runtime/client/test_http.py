@@ -9,17 +9,13 @@ import time
 import zlib
 from collections.abc import AsyncIterator, Callable
 from contextlib import asynccontextmanager, suppress
-from dataclasses import replace
 from datetime import datetime
 
 import pytest
-from kubernetes_asyncio.client import ApiClient, Configuration
 
-from fivespot.runtime.client import Client, HttpTransport, Limits, Request, Transport, Watch, WatchEnd, WatchEnded
-from fivespot.runtime.client.api_client_transport import ApiClientTransport
-from fivespot.runtime.client.auth import Access, Credentials, Load
+from fivespot.runtime.client import Client, Limits, Request, Transport, Watch, WatchEnd, WatchEnded
+from fivespot.runtime.client.auth import Access, Credentials
 from fivespot.runtime.client.pool import keepalive_socket
-from fivespot.runtime.clock import InlineOffload
 from fivespot.runtime.errors import (
     BrokenStreamError,
     ConfigError,
@@ -36,31 +32,10 @@ from fivespot.runtime.objects import Key, Resource
 from support.faulty_servers import Exchange, FixedRandom, ManualClock, Responder, WireServer, serving, status_body
 from unit.runtime.client.connections import LIMITS, OK, Tokens
 from unit.runtime.client.permits import Permit, ok, write
+from unit.runtime.client.transports import TRANSPORTS
 
 PODS = Resource("", "v1", "pods", "Pod")
 EVENT = b'{"type":"ADDED","object":{"metadata":{"name":"%s"}}}\n'
-
-
-def own_transport(load: Load, *, compress: bool = False) -> Transport:
-    credentials = Credentials(load, clock=ManualClock(), offload=InlineOffload())
-    return HttpTransport(credentials, user_agent="tests/1.0", compress=compress)
-
-
-def library_transport(load: Load, *, compress: bool = False) -> Transport:
-    async def with_client(now: datetime) -> Access:
-        access = await load(now)
-        configuration = Configuration(
-            access.server, {"BearerToken": access.authorization} if access.authorization else {}
-        )
-        configuration.connection_pool_maxsize, configuration.trust_env = 0, False
-        api = ApiClient(configuration)
-        api.user_agent = "tests/1.0"
-        return replace(access, api_client=api)
-
-    return ApiClientTransport(with_client, clock=ManualClock(), offload=InlineOffload(), compress=compress)
-
-
-TRANSPORTS = {"fivespot": own_transport, "kubernetes-asyncio": library_transport}
 
 
 @pytest.fixture(params=TRANSPORTS)
