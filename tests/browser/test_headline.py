@@ -65,7 +65,8 @@ def test_the_headline_says_how_many_are_lent_at_night_and_how_many_are_back_in_t
     unhealthy = ["lab-7", "lab-11", "lab-5"]
     expect(names).to_have_text(["nights", "lab", *unhealthy, "batch capacity", "weekend", "gpu", *idle])
     # Neither the disabled host nor the machine that cannot launch is promised.
-    expect(coming.locator(".name b").first).to_have_text("9 machines and 1 capacity start")
+    changes = ["9 machines and 1 capacity start", "9 machines stop", "1 capacity stops"]
+    expect(coming.locator(".name b")).to_have_text(changes)
     assert violations(page) == []
 
     for problem in ("late", "error"):

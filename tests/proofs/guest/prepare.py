@@ -123,7 +123,7 @@ class Preparation:
         )
         before = self._run(_STATE)
         printed = self._admin.prepare(fails=True)
-        assert ("-i br0 -o br0" in printed, ": root." in printed) == (True, True), printed
+        assert ("-i br0 -o br0" in printed, "were replaced: root." in printed) == (True, True), printed
         self._expect_state(before)
         self._run("ip link delete vnet0; ip link delete br0; cp /run/config.toml /etc/containerd")
         return ["an unknown host key, a bridge and the owner's containerd settings each stop it"]
