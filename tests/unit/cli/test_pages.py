@@ -31,6 +31,10 @@ def test_the_page_on_timelines_shows_what_the_command_prints(tmp_path: Path, mon
     assert CliRunner().invoke(cli, shlex.split(command), catch_exceptions=False).output == printed
 
     document = json.loads(CliRunner().invoke(cli, f"{command} -o json").output)
+    start, end = "2027-03-28T10:00:00Z", "2027-03-28T16:30:00Z"
+    assert document["overridden"] == [{"start": start, "end": end, "active": True}]
+    sunday = [each for each in document["transitions"] if each["at"].startswith("2027-03-28")]
+    assert sunday == [{"at": start, "active": True}, {"at": end, "active": False}]
     keys = {*document, *document["transitions"][0], *document["overridden"][0]}
     assert keys <= set(re.findall(r"`(\w+)`", text.partition("## JSON")[2]))
 

@@ -11,7 +11,17 @@ from .server import HOME, KEY, RECORD
 
 pytestmark = pytest.mark.costly
 
-RESTORED = ("/etc", "/home", "/opt", "/run/firewalld", HOME, RECORD)
+RESTORED = (
+    "/etc",
+    "/home",
+    "/opt",
+    "/run/firewalld",
+    "/var/lib/containerd",
+    "/var/lib/kubelet",
+    "/var/log",
+    HOME,
+    RECORD,
+)
 OPTIONS = ("--workstation=ana", "--pod-range=10.244.0.0/16")
 EARLIER_KEYS = "/home/lending/.ssh/authorized_keys"
 

@@ -56,6 +56,12 @@ def needing_attention(health):
     return [each for each in health["problems"] if each["severity"] != "note"]
 
 
+def quotes(finding, problem):
+    """Whether a finding has a problem's message, which gets a capital letter where it begins a sentence."""
+    message = problem["message"]
+    return message in finding["problem"] or f". {message[0].upper()}{message[1:]}" in finding["problem"]
+
+
 @pytest.fixture(scope="module")
 def now(rig):
     async def read():
@@ -112,9 +118,14 @@ def test_why_tree_and_top_agree(seen, now):
         row = summarize(kind, obj).at(now, None)
         health, mark = branch["health"], _MARKS[_mark(row)]
         assert answer["health"] == health
-        assert (mark == "with a problem") == bool(needing_attention(health))
         assert branch["ok"] == (row.health.as_wanted and mark != "with a problem")
-        if mark not in ("held", "with a problem") and row.health.current and (kind is not SETS or branch["ok"]):
+        if needing_attention(health):
+            assert mark == "with a problem"
+        elif any(each["code"] == "Held" for each in health["problems"]):
+            assert mark == "held"
+        elif not row.health.current or (kind is SETS and not branch["ok"]):
+            assert mark == "changing"
+        else:
             assert mark == (row.state_word if row.state_word in ("lent", "back") else "changing")
         assert all(each["message"] in branch["detail"] for each in to_be_shown(health))
         if any(each["severity"] == "error" for each in health["problems"]):
@@ -131,13 +142,11 @@ def test_doctor_reports_each_problem_with_its_severity(seen):
             ]
             if expected and expected[0]["code"] == "Late":
                 # What keeps it is said in the same finding.
-                [late] = (
-                    each["problem"].lower() for each in findings if expected[0]["message"] in each["problem"].lower()
-                )
-                expected[1:] = [each for each in expected[1:] if each["message"] not in late]
+                [late] = (found for found in findings if quotes(found, expected[0]))
+                expected[1:] = [each for each in expected[1:] if not quotes(late, each)]
             assert len(findings) == len(expected)
             for each in expected:
-                [severity] = (found["severity"] for found in findings if each["message"] in found["problem"].lower())
+                [severity] = (found["severity"] for found in findings if quotes(found, each))
                 assert severity == each["severity"].replace("note", "warning")
 
 
@@ -154,11 +163,16 @@ def test_the_page_agrees(seen, now):
 
 
 @pytest.mark.contract("B4.10")
-def test_a_set_counts_and_names_a_member_as_the_views_show_it(seen):
+def test_a_set_counts_and_names_a_member_as_the_views_show_it(seen, now):
+    a_set = summarize(SETS, seen[SETS, "it-0"][0]).at(now, None)
     for (kind, _), (obj, branch, _, _) in seen.items():
         if kind is MACHINES:
-            # Only the views find what blocks a machine.
-            found = [each for each in needing_attention(branch["health"]) if each["code"] != "Blocked"]
+            shown = needing_attention(branch["health"])
+            named = a_set.with_members([summarize(kind, obj).at(now, None)]).unhealthy_members
+            assert [each.health.first_problem.message for each in named] == [each["message"] for each in shown[:1]]
+            # Only the views find that a server is cut off, so a set's status has every problem but that one.
+            found = [each for each in shown if (each["code"], each["reason"]) != ("Blocked", "ServerCutOff")]
             member = read_member(obj)
+            assert [each.code for each in member.health.needing_attention] == [each["code"] for each in found]
             assert (member.problem_note and member.problem_note.message) == (found[0]["message"] if found else None)
             assert member.late == any(each["code"] == "Late" for each in found)

@@ -14,6 +14,7 @@ from fivespot.testing.clusterapi.workload import set_node_ready
 from fivespot.testing.faults import Fail, Rule
 from fivespot.views.plain_words import plain
 from fivespot.views.summaries import summarize_machine
+from fivespot.views.wording import sentence
 from support.fleet import SCHEDULED_MACHINES, SWITCHES
 from support.page import shown
 from support.rig import Rig
@@ -61,6 +62,12 @@ def test_why_timeline_and_the_page_forecast_the_drain_that_then_begins(rig: Rig)
     assert [each["at"] for each in why["next"]] == [rfc3339(drain), rfc3339(close), rfc3339(close)]
     [window] = rig.json("timeline web")["machines"][0]["windows"]
     assert window.items() >= expected.items()
+    page = rig.do(shown(rig.client, rig.namespace, "web"))
+    assert [(each["look"], each["end"]) for each in page["planned"]] == [
+        ("up", drain.timestamp()),
+        ("draining", close.timestamp()),
+    ]
+    assert page["planned"][-1]["start"] == drain.timestamp()
 
     rig.wait((drain - now(rig)).total_seconds() - 1)
     assert rig.status["phase"] == "Active"
@@ -224,7 +231,7 @@ def test_doctor_groups_hosts_that_miss_one_deadline_by_what_keeps_them(rig: Rig)
     late = [each for each in check["findings"] if each["code"] == "HandbackLate"]
     groups = [[path.partition("/")[2] for path in (each["problem"].split()[0], *each["also"])] for each in late]
     assert groups == [["slow-1", "slow-2"], ["web"]]
-    assert plain(rig.named("slow-1").status["message"]).lower() in late[0]["problem"].lower()
+    assert late[0]["problem"].endswith(sentence(plain(rig.named("slow-1").status["message"])))
 
 
 @pytest.mark.costly
@@ -232,11 +239,11 @@ def test_the_page_keeps_the_end_of_a_shutdown_when_its_grace_period_is_over(rig:
     rig.edit(gracefulShutdownTimeout="20m", nodeDrainTimeout="15m")
     rig.of(rig.system.family.machine).edit(deleteAfterSeconds=600)
     gone = close_in(rig, 1) + timedelta(minutes=35)
-    for _stage in ("grace", "drain"):
+    for place_of_time in ("title", "note"):  # In the grace period, and then in the drain.
         rig.wait(660)
         page = rig.do(shown(rig.client, rig.namespace, "web"))
         assert page["planned"][-1]["end"] == pytest.approx(gone.timestamp(), abs=2)
-        assert f"{gone:%H:%M}" in page["standing"]["title"] + page["standing"]["note"]
+        assert f"{gone:%H:%M}" in page["standing"][place_of_time]
 
 
 def test_why_under_a_new_name_is_not_as_wanted_until_the_old_name_has_returned_the_server(rig: Rig) -> None:

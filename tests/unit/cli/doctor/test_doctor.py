@@ -13,6 +13,7 @@ from fivespot.cli.cluster.session import Session
 from fivespot.cli.doctor.installation import Installation, read_deployment
 from fivespot.runtime import CRDS, Key, Object, Resource, json_patch, merge_patch
 from fivespot.runtime.objects import rfc3339_micro
+from fivespot.views.wording import sentence
 from support.fleet import SCHEDULED_MACHINES, SCHEDULES, SWITCHES
 from support.rig import Rig
 from unit.cli.obstacles import THIRD_PARTY, unanswered
@@ -224,6 +225,6 @@ def test_a_machine_that_is_late_because_its_provider_has_stalled_is_one_finding(
     [check] = rig.json(f"doctor -n {rig.namespace} --check machines")["checks"]
     [finding] = check["findings"]
     assert (finding["code"], rig.state("Stalled")) == ("HandbackLate", ("True", "DeletionStalled"))
-    assert rig.status["message"].lower() in finding["problem"].lower()
+    assert finding["problem"].endswith(sentence(rig.status["message"]))
     rig.of(rig.infrastructure).edit(delete="Succeed")
     rig.wait(600)

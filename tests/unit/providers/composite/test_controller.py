@@ -58,7 +58,9 @@ async def test_an_unresolved_member_matters_only_while_it_could_change_the_verdi
         assert await schedules.message(it) == "ManualSchedule/on is active; ManualSchedule/missing is unresolved"
         await schedules.edit(ON, enabled=False)
         assert await schedules.state(it) == (True, "False", "MemberUnresolved")
-        assert "create it, or correct spec.any[1].name" in await schedules.message(it)
+        assert (await schedules.message(it)).endswith(
+            "create it, or correct spec.any[1].name (needed by CompositeSchedule/it)"
+        )
         await schedules.create(MISSING)
         assert await schedules.state(it) == NOT_MET
 

@@ -92,8 +92,7 @@ def test_a_base_without_a_verdict_is_reported_with_its_own_cause() -> None:
     with pytest.raises(NoVerdict) as none:
         decided(base("b"), Others(Unresolved("ProviderNotFound", "PlayedSchedule/b does not exist")))
     assert (none.value.reason, none.value.ready, none.value.patience) == (BASE_UNRESOLVED, "False", 0)
-    assert none.value.message.startswith("PlayedSchedule/b does not exist")
-    assert "ManualSchedule/m0" in none.value.message
+    assert none.value.message == "PlayedSchedule/b does not exist (needed by ManualSchedule/m0)"
     failed = Unresolved("ProviderNotReady", "PlayedSchedule/b is not Ready", Display(message="the data has ended"))
     with pytest.raises(NoVerdict) as none:
         decided(base("b"), Others(failed))

@@ -157,11 +157,15 @@ def test_the_annotation_stops_and_its_removal_ends_the_stop() -> None:
     assert (ended.reason, holds.stopped, holds.stop_note(), changes) == ("Resumed", "", "", [STOP, ""])
 
 
-@pytest.mark.parametrize("text", ["", "\x1b[31m", "x" * 100_000, "\u202etxt"])
-def test_hostile_words_are_shown_short_and_clean(text: str) -> None:
+@pytest.mark.parametrize(
+    ("text", "shown"),
+    [("", ""), ("\x1b[31m", ": [31m"), ("x" * 100_000, f": {'x' * 256}"), ("\u202etxt", ": txt")],
+    ids=["empty", "escape", "long", "right-to-left"],
+)
+def test_hostile_words_are_shown_short_and_clean(text: str, shown: str) -> None:
     holds = Restrictions()
     holds.lease_observed(lease(text))
-    assert names.ANNOTATION_STOP in holds.stopped
+    assert holds.stopped == STOP.removesuffix(": data centre") + shown
     assert holds.stopped.isprintable()
     assert len(holds.stopped) < 400
 

@@ -194,7 +194,7 @@ def test_of_a_providers_texts_no_more_than_a_kibibyte_is_copied() -> None:
     message = f"TimeBasedSpotSchedule/hours is not Ready: {worst.message}"
     _, stored = judged(snapshot(Unresolved("ProviderNotReady", message, worst), machine=ready_machine()))
     shown = repr(stored)
-    assert shown.count("R" * 64) <= shown.count("M" * 256) > 0
+    assert (shown.count("R" * 64), shown.count("M" * 256)) == (0, 3)
     assert shown.count("M" * 256) * (64 + 256) + len(worst.last_transition_time) <= 1024
 
 
