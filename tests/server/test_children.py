@@ -20,6 +20,7 @@ from fivespot.runtime import (
 from fivespot.runtime.operator import controller_for
 from fivespot.runtime.resources import CONFIG_MAPS, DEPLOYMENTS, SECRETS
 from fivespot.testing.cluster import EmbeddedCluster
+from harness.definitions import remove_definition
 from support.notes import DEFINITION, NOTES, Note
 from support.operators import managing, until
 from support.selection import on_embedded
@@ -70,7 +71,7 @@ async def test_no_secret_of_a_user_is_changed(control_plane, client, namespace, 
         assert {key: head.version for key, head in stored.items() if not head.owners} == theirs
         assert {key for key, ready in reported.items() if ready["status"] == "False"} == theirs.keys()
     finally:
-        await client.delete(CRDS, definition.key, uid=definition.head.uid)
+        await asyncio.to_thread(remove_definition, control_plane.api, definition.key.name)
 
 
 async def test_a_scale_is_applied(client, namespace) -> None:

@@ -16,6 +16,7 @@ from compat import RELEASES
 from compat.programs import write_programs
 from controlplane import Api, ApiError, ControlPlane
 from fivespot.runtime import find_condition
+from harness.definitions import remove_definition
 from support import eventually, make_namespace
 from support.doc_pages import python_files
 from support.programs import Program
@@ -77,7 +78,7 @@ def kind_of_ours(api: Api, name: str) -> Iterator[None]:
     try:
         yield
     finally:
-        api.delete(*CRD, name, missing_ok=True)
+        remove_definition(api, name)
 
 
 def create_when_served(api: Api, body: dict[str, Any]) -> dict[str, Any]:

@@ -16,6 +16,7 @@ import pytest
 
 from controlplane import ControlPlane, free_ports, read_crds
 from harness import MANIFESTS, SERVICE_ACCOUNT, SYSTEM_NAMESPACE, ManagerProcess, install, wait
+from harness.definitions import remove_definition
 from harness.providers import ProviderKind
 from support import cluster_objects, eventually
 from support.machines import machine, schedule
@@ -221,9 +222,7 @@ def test_without_its_crds_the_manager_waits_and_says_so_and_works_once_they_are_
         assert manager.exit_code is None
 
         # Taken away while it runs, and installed again.
-        crd = ("apiextensions.k8s.io/v1", "CustomResourceDefinition", "scheduledmachines.5spot.finos.org")
-        plane.api.delete(*crd)
-        eventually(lambda: plane.api.find(*crd) is None, 60, what="it is gone")
+        remove_definition(plane.api, "scheduledmachines.5spot.finos.org")
         plane.install_crds([machines])
         manager.wait_ready()
         plane.api.patch(

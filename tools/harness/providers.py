@@ -7,6 +7,7 @@ from typing import Any
 
 from controlplane import Api
 from controlplane.crds import is_established
+from harness.definitions import remove_definition
 from harness.wait import eventually
 
 PROVIDER_GROUP = "spotschedules.5spot.finos.org"
@@ -80,10 +81,10 @@ class ProviderKind:
 
     def remove(self, *, wait: bool = True) -> None:
         name = self.definition["metadata"]["name"]
-        self.api.delete(*_CRD, name)
         if wait:
-            # The server looks for objects that are left every 5 seconds only.
-            eventually(lambda: self.api.find(*_CRD, name) is None, 60, what=f"{name} is gone")
+            remove_definition(self.api, name)
+        else:
+            self.api.delete(*_CRD, name)
 
     def create(self, namespace: str, name: str = "hours", *, active: Any = None, **status: Any) -> None:
         """Create an object, with `status.active` unless that is None."""
