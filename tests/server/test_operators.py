@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import socket
 from contextlib import AsyncExitStack
 from functools import partial
 
@@ -159,22 +160,19 @@ async def test_an_operator_does_its_work_with_the_role_that_it_needed(control_pl
 async def test_each_feed_has_an_address_checked_again(control_plane, namespace) -> None:
     operator, key, feeds = example("port_checks"), Key(namespace, "web"), asyncio.Queue()
 
-    async def listen(connected):
-        server = await asyncio.start_server(lambda _, writer: connected(writer), "127.0.0.1")
-        return server, f"127.0.0.1:{server.sockets[0].getsockname()[1]}"
-
-    feed, feed_address = await listen(feeds.put_nowait)
+    feed = await asyncio.start_server(lambda _, writer: feeds.put_nowait(writer), "127.0.0.1")
+    feed_address = f"127.0.0.1:{feed.sockets[0].getsockname()[1]}"
     build = partial(operator.build, namespace, feed_address)
     async with managing(control_plane.admin_kubeconfig, lambda manager: manager.add(build)) as manager:
         client, of_all = manager.context.client, await feeds.get()
         result = partial(shows, client, CONFIG_MAPS, key, "metadata", "annotations", operator.REACHABLE)
         for own_feed in (True, False):
-            web, address = await listen(lambda writer: writer.close())
-            data = {"address": address, "feed": feed_address}
-            await client.apply(CONFIG_MAPS, key, {"metadata": {"labels": {operator.LABEL: ""}}, "data": data})
-            await result(value="true")
-            writer = await feeds.get() if own_feed else of_all
-            web.close()
+            # A plain socket, because asyncio's server leaks a connection that arrives while it is being closed.
+            with socket.create_server(("127.0.0.1", 0)) as web:
+                data = {"address": f"127.0.0.1:{web.getsockname()[1]}", "feed": feed_address}
+                await client.apply(CONFIG_MAPS, key, {"metadata": {"labels": {operator.LABEL: ""}}, "data": data})
+                await result(value="true")
+                writer = await feeds.get() if own_feed else of_all
             writer.write(f"{key}\n".encode())
             await result(value="false")
             if own_feed:
