@@ -5,8 +5,9 @@ from __future__ import annotations
 import asyncio
 import copy
 import json
+import math
 import weakref
-from collections.abc import Iterator, Mapping
+from collections.abc import Callable, Iterator, Mapping
 from contextlib import contextmanager
 from contextvars import ContextVar
 from dataclasses import replace
@@ -28,6 +29,8 @@ from .transport import Request, Response, SendPermit
 
 _current_permit: ContextVar[SendPermit | None] = ContextVar("current_permit", default=None)
 """The permit of the request that the library is sending. The library has no argument that reaches aiohttp's hooks."""
+_on_reuse: ContextVar[Callable[[], None] | None] = ContextVar("on_reuse", default=None)
+"""What to call if aiohttp gives the request that is being sent an idle connection."""
 
 
 class _CertificateError(errors.ConnectError):
@@ -39,6 +42,10 @@ class ApiClientTransport:
 
     A permit is checked when aiohttp writes a request, and its end cancels the request. Unlike with
     :class:`HttpTransport`, the rest of a request that the kernel could not take at once is sent all the same.
+
+    A connection may have died while it was idle, and a watch on it would see nothing until its idle limit. So a watch
+    is sent again if a reused connection does not answer within the limit for connecting. That wait doubles with each
+    attempt, because the server may only be slow.
 
     :param borrowed: an ``ApiClient`` that its owner closes. All others are closed once they are replaced and idle.
     """
@@ -98,7 +105,7 @@ class ApiClientTransport:
         if present := self.credentials.present:
             await self._close_idle_clients(but=present.api_client)
         access = await load(now)
-        _install_permit_check(access.api_client)
+        _install_hooks(access.api_client)
         if access.api_client is not self._borrowed:
             self._owned.add(access.api_client)
         return access
@@ -109,6 +116,14 @@ class ApiClientTransport:
             self._owned.discard(api)
 
     async def _send(self, request: Request) -> _Exchange:
+        is_watch = request.method == "GET" and request.limits.total is None
+        reuse_limit = request.limits.connect if is_watch else math.inf
+        while (exchange := await self._attempt(request, reuse_limit)) is None:
+            reuse_limit *= 2
+        return exchange
+
+    async def _attempt(self, request: Request, reuse_limit: float) -> _Exchange | None:
+        """Send a request. Return None if a reused connection has not answered within ``reuse_limit`` seconds."""
         try:
             access = await self.credentials.current()
         except errors.ConfigError as error:
@@ -123,11 +138,13 @@ class ApiClientTransport:
                 self._permits.add(permit)
                 permit.add_end_callback(partial(self._cancel_requests_of, permit))
             permit.check()
-        exchange = _Exchange(request, access, self._exchanges)
+        exchange = _Exchange(request, access, self._exchanges, reuse_limit)
         try:
             await exchange.send(compress=self._compress and not access.disable_compression)
         except BaseException as error:
             exchange.abort()
+            if isinstance(error, errors.DeadlineError) and exchange.has_reuse_limit:
+                return None
             if isinstance(error, _CertificateError):
                 await self.credentials.refused(access)
             raise
@@ -141,12 +158,14 @@ class ApiClientTransport:
 class _Exchange(LineStream):
     """One request and its response. It is a member of ``under_way`` until it is closed."""
 
-    def __init__(self, request: Request, access: Access, under_way: set[_Exchange]) -> None:
+    def __init__(self, request: Request, access: Access, under_way: set[_Exchange], reuse_limit: float) -> None:
         super().__init__(access.server, has_length=False, longest=request.limits.size)
         self.request, self.access, self.status = request, access, 0
         self.headers: Mapping[str, str] = {}
         self._response: aiohttp.ClientResponse | None = None
         self._sending: asyncio.Timeout | None = None
+        self._reuse_limit = reuse_limit
+        self.has_reuse_limit = False
         self._under_way = under_way
         under_way.add(self)
 
@@ -159,6 +178,7 @@ class _Exchange(LineStream):
             # aiohttp looks up names and proxies in threads, and those of the calling run may all hang.
             caller = current_caller.set(Caller(_Exchange))
             permit = _current_permit.set(request.permit)
+            on_reuse = _on_reuse.set(self._apply_reuse_limit if self._reuse_limit < limits.read else None)
             try:
                 # aiohttp's limits do not cover the library's hook that refreshes a token.
                 async with asyncio.timeout(limits.total or limits.connect + limits.read) as self._sending:
@@ -175,12 +195,19 @@ class _Exchange(LineStream):
                     )
             finally:
                 self._sending = None
+                _on_reuse.reset(on_reuse)
                 _current_permit.reset(permit)
                 current_caller.reset(caller)
         # The library follows redirects. The page at their end must not pass for the answer to a write.
         head = response.history[0] if response.history else response
         self.status, self._has_length = head.status, response.content_length is not None
         self.headers = {name.lower(): ", ".join(head.headers.getall(name)) for name in head.headers}
+
+    def _apply_reuse_limit(self) -> None:
+        deadline = asyncio.get_running_loop().time() + self._reuse_limit
+        if self._sending is not None and (due := self._sending.when()) is not None and deadline < due:
+            self._sending.reschedule(deadline)
+            self.has_reuse_limit = True
 
     def abort(self) -> None:
         """Close the connection unless the whole response has arrived, and fail the call that waits for it."""
@@ -209,18 +236,27 @@ class _Exchange(LineStream):
             raise _transport_error(error, self.access, answered=self._response is not None) from None
 
 
-def _install_permit_check(api: ApiClient) -> None:
-    """Have a client check the current permit before it writes. aiohttp does not yield between hook and write."""
+def _install_hooks(api: ApiClient) -> None:
+    """Have a client report reused connections, and check the current permit before it writes.
+
+    aiohttp does not yield between the check and the write.
+    """
     session = getattr(api.rest_client, "pool_manager", None)
     if not isinstance(session, aiohttp.ClientSession):
         return  # The program has replaced the session, so only the check at the start of a request applies.
     if any(_check_current_permit in trace.on_request_chunk_sent for trace in session.trace_configs):
         return
     trace = aiohttp.TraceConfig()
+    trace.on_connection_reuseconn.append(_report_reuse)
     trace.on_request_headers_sent.append(_check_current_permit)
     trace.on_request_chunk_sent.append(_check_current_permit)
     trace.freeze()
     session.trace_configs.append(trace)
+
+
+async def _report_reuse(*_: object) -> None:
+    if (on_reuse := _on_reuse.get()) is not None:
+        on_reuse()
 
 
 async def _check_current_permit(*_: object) -> None:

@@ -12,8 +12,10 @@ from kubernetes_asyncio.client import ApiClient, Configuration
 
 from fivespot.runtime import ConfigError, Key, connect
 from fivespot.runtime.blocking_calls import install_executor
-from fivespot.runtime.errors import ConnectError
+from fivespot.runtime.client.transport import Limits
+from fivespot.runtime.errors import ConnectError, DeadlineError
 from fivespot.runtime.thread_pool import Caller, ThreadBound, current_caller
+from support import eventually_async
 from support.faulty_servers import ManualClock, serving
 from unit.runtime.client.connections import GET
 from unit.runtime.client.logins import CA, Pki, accept, config, plugin, write
@@ -230,6 +232,51 @@ async def test_a_function_makes_a_new_client_when_the_servers_certificate_is_not
         with pytest.raises(ConnectError, match="certificate"):
             await connection.transport.request(GET)
         assert (await connection.transport.request(GET)).status == 200
+
+
+@pytest.fixture
+async def pooled(wire, tmp_path):
+    """A transport with three idle connections to ``wire``."""
+    together = asyncio.Barrier(3)
+
+    async def answer_together(exchange):
+        await together.wait()
+        await exchange.answer(200)
+
+    wire.respond = answer_together
+    path = write(tmp_path / "k", config(wire.url, {"token": "one"}, **CA))
+    async with await connect(client=LIBRARY, kubeconfig=str(path)) as connection:
+        await asyncio.gather(*(connection.transport.request(GET) for _ in range(3)))
+        wire.seen.clear()
+        yield connection.transport
+
+
+async def test_a_watch_gets_past_connections_that_died_while_they_were_idle(wire, pooled):
+    wire.respond = lambda exchange: exchange.silence() if len(wire.seen) <= 2 else exchange.start_chunks()
+    watch = await pooled.stream(replace(GET, limits=Limits(connect=0.25, read=20, total=None)))
+    await watch.close()
+    assert watch.status == 200
+
+
+@pytest.mark.parametrize(("method", "total"), [("GET", 20), ("POST", 20), ("POST", None)])
+async def test_other_requests_are_not_sent_again_when_a_reused_connection_is_silent(wire, pooled, method, total):
+    wire.respond = lambda exchange: exchange.silence()
+    with pytest.raises(DeadlineError):
+        await pooled.request(replace(GET, method=method, limits=Limits(connect=0.01, read=0.1, total=total)))
+    await eventually_async(lambda: wire.seen)
+    assert len(wire.seen) == 1
+
+
+async def test_a_watch_on_a_reused_connection_outlives_the_wait_for_its_answer(wire, pooled):
+    async def answer_and_pause(exchange):
+        await exchange.start_chunks()
+        await asyncio.sleep(0.4)
+        await exchange.chunk(b"event\n")
+
+    wire.respond = answer_and_pause
+    watch = await pooled.stream(replace(GET, limits=Limits(connect=0.25, read=20, total=None)))
+    assert (await watch.readline()).strip() == b"event"
+    await watch.close()
 
 
 async def test_a_pool_that_watches_have_filled_is_named():
