@@ -116,7 +116,7 @@ class ApiClientTransport:
             self._owned.discard(api)
 
     async def _send(self, request: Request) -> _Exchange:
-        is_watch = request.method == "GET" and request.limits.total is None
+        is_watch = request.method == "GET" and request.query.get("watch", "").lower() in {"1", "true"}
         reuse_limit = request.limits.connect if is_watch else math.inf
         while (exchange := await self._attempt(request, reuse_limit)) is None:
             reuse_limit *= 2
@@ -243,7 +243,7 @@ def _install_hooks(api: ApiClient) -> None:
     """
     session = getattr(api.rest_client, "pool_manager", None)
     if not isinstance(session, aiohttp.ClientSession):
-        return  # The program has replaced the session, so only the check at the start of a request applies.
+        return  # The program has replaced the session, so only the permit's check at the start of a request applies.
     if any(_check_current_permit in trace.on_request_chunk_sent for trace in session.trace_configs):
         return
     trace = aiohttp.TraceConfig()

@@ -251,18 +251,19 @@ async def pooled(wire, tmp_path):
         yield connection.transport
 
 
-async def test_a_watch_gets_past_connections_that_died_while_they_were_idle(wire, pooled):
+@pytest.mark.parametrize(("watch", "total"), [("1", None), ("True", 20)], ids=["ours", "generated, with a time limit"])
+async def test_a_watch_gets_past_connections_that_died_while_they_were_idle(wire, pooled, watch, total):
     wire.respond = lambda exchange: exchange.silence() if len(wire.seen) <= 2 else exchange.start_chunks()
-    watch = await pooled.stream(replace(GET, limits=Limits(connect=0.25, read=20, total=None)))
-    await watch.close()
-    assert watch.status == 200
+    stream = await pooled.stream(replace(GET, query={"watch": watch}, limits=Limits(0.25, read=20, total=total)))
+    await stream.close()
+    assert stream.status == 200
 
 
-@pytest.mark.parametrize(("method", "total"), [("GET", 20), ("POST", 20), ("POST", None)])
-async def test_other_requests_are_not_sent_again_when_a_reused_connection_is_silent(wire, pooled, method, total):
+@pytest.mark.parametrize(("method", "query"), [("GET", {}), ("GET", {"watch": "False"}), ("POST", {"watch": "1"})])
+async def test_other_requests_are_not_sent_again_when_a_reused_connection_is_silent(wire, pooled, method, query):
     wire.respond = lambda exchange: exchange.silence()
     with pytest.raises(DeadlineError):
-        await pooled.request(replace(GET, method=method, limits=Limits(connect=0.01, read=0.1, total=total)))
+        await pooled.request(replace(GET, method=method, query=query, limits=Limits(0.01, read=0.1, total=None)))
     await eventually_async(lambda: wire.seen)
     assert len(wire.seen) == 1
 
@@ -274,7 +275,7 @@ async def test_a_watch_on_a_reused_connection_outlives_the_wait_for_its_answer(w
         await exchange.chunk(b"event\n")
 
     wire.respond = answer_and_pause
-    watch = await pooled.stream(replace(GET, limits=Limits(connect=0.25, read=20, total=None)))
+    watch = await pooled.stream(replace(GET, query={"watch": "1"}, limits=Limits(0.25, read=20, total=None)))
     assert (await watch.readline()).strip() == b"event"
     await watch.close()
 
