@@ -21,6 +21,8 @@ from fivespot.api.yaml_documents import load_documents
 _FENCE = re.compile(r"^```(\w+)\n(.*?)^```$", re.MULTILINE | re.DOTALL)
 _NAMED = re.compile(r"# ([a-z0-9_-]+\.(?:py|yaml))\n")
 _MARK = "=== step"
+# When `kubectl wait` is done, it cancels its own watch. Now and then it logs that as an error before it exits.
+_CANCELED_WATCH = re.compile(r'^I\d{4} .* "Warning: watch ended with error" .*: context canceled\\".*\n', re.MULTILINE)
 
 
 class Step(NamedTuple):
@@ -62,7 +64,7 @@ class Walkthrough(NamedTuple):
             output, _ = process.communicate()
             raise AssertionError(f"not done after {seconds:g} s:\n{output}") from None
         assert process.returncode == 0, f"ended with {process.returncode}:\n{output}"
-        printed = re.split(rf"^{_MARK} \d+\n", output, flags=re.MULTILINE)[1:]
+        printed = re.split(rf"^{_MARK} \d+\n", _CANCELED_WATCH.sub("", output), flags=re.MULTILINE)[1:]
         assert len(printed) == len(self.steps), output
         for step, text in zip(self.steps, printed, strict=True):
             if step.expected is not None:
