@@ -72,7 +72,7 @@ _QUICK: Final[Stage] = (
 _ON_REAL_SERVERS: Final[Stage] = (
     (
         _proof("hosts", "proofs/hosts.py"),
-        _proof("soak --for 600", "proofs/soak"),
+        _proof("soak --for 900", "proofs/soak"),
         _proof("comparison", "proofs/comparison"),
         _proof("freezes --cases 80", "proofs/freezes.py"),
     ),

@@ -25,6 +25,8 @@ __all__ = ["soak"]
 _LOGS = REPOSITORY / ".cache" / "soak"
 _ROUNDS = 2 * len(FAULTS)
 """Rounds are spread over the run, so that the curves also show the managers at rest."""
+_REST_SECONDS = 35.0
+"""Longer than the client keeps an idle connection, so that those of the last burst are not taken for a leak."""
 
 
 @dataclass
@@ -104,7 +106,8 @@ def _run(fleet: SoakFleet, budget: Budget) -> _Rounds:
             fleet.settle()
             assert all(manager.running for manager in fleet.managers.values()), "a manager has ended"
             sys.stderr.write(f"soak: {name}: settled after {time.monotonic() - rounds.faults[-1][0]:.0f} s\n")
-            time.sleep(max(0.0, rounds.began + len(rounds.faults) * budget.seconds / _ROUNDS - time.monotonic()))
+            next_round = rounds.began + len(rounds.faults) * budget.seconds / _ROUNDS
+            time.sleep(max(_REST_SECONDS, next_round - time.monotonic()))
             rounds.at_rest += filter(None, [measure(fleet.leader())])
         except Exception as error:
             rounds.failures.append(f"{name} after {elapsed:.0f} s: {type(error).__name__}: {error}")
