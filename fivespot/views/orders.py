@@ -61,6 +61,10 @@ class Orders(NamedTuple):
 
     def ignored(self, status: Status, health: Health, at: datetime) -> str:
         """Name a reclaim, booking or hold that status does not reflect at an instant; "" if there is none."""
+        # A booking comes first, so that it keeps its name when it begins and is a reclaim too.
+        booking = first_booking(self.own.reclaims, at)
+        if booking and booking.start and (status.booked_from is None or booking.start < status.booked_from):
+            return "its booking"
         reclaim = deciding(self.own.reclaims, at)
         if reclaim is None and status.decided_by == Want.RECLAIMED:
             return "the end of its reclaim"
@@ -68,9 +72,6 @@ class Orders(NamedTuple):
             waits_needlessly = reclaim.now and not reclaim.limited and status.reason == Reason.GRACE_PERIOD_ACTIVE
             if waits_needlessly or status.decided_by not in (Want.RECLAIMED, Want.KILLED):
                 return "its reclaim"
-        booking = first_booking(self.own.reclaims, at)
-        if booking and booking.start and (status.booked_from is None or booking.start < status.booked_from):
-            return "its booking"
         return self._ignored_hold(status, health, at)
 
     def _ignored_hold(self, status: Status, health: Health, at: datetime) -> str:
