@@ -10,7 +10,7 @@ from datetime import UTC, datetime
 from typing import Final
 
 from fivespot.ui.rows import MachineRow
-from fivespot.ui.rows.coming import FindRow, lendings_of, next_start
+from fivespot.ui.rows.coming import FindRow, due_back, lendings_of, next_start
 from fivespot.views.explanation.brief import Brief
 from fivespot.views.facts import Claim, Fact
 
@@ -27,5 +27,9 @@ def next_events(brief: Brief, row: MachineRow, find: FindRow, now: datetime) -> 
     events = [each for each in brief.next if each.claim not in _PROMISES or each.at == start]
     is_told = any(each.at == start and each.claim in _TELLS_OF_START for each in (*brief.opening.place, *events))
     if start is not None and not is_told:
-        events.append(Fact(Claim.REMARK, start, "the next lending begins"))
+        # A short reclaim can end before the drain does, and a new Machine waits for the old one to go.
+        back = due_back(row, find, int(now.timestamp()))
+        waits = back is not None and back.at > start.timestamp()
+        words = "the next lending is due, and begins once the server is back" if waits else "the next lending begins"
+        events.append(Fact(Claim.REMARK, start, words))
     return sorted(events, key=lambda each: each.at or now)

@@ -54,6 +54,8 @@ RARE_SITUATIONS = {
     10500377: "a reclaim that no manager has seen is replaced by a shorter one",
     10700180: "a hold ends while no manager runs",
     10700356: "a hold hides that a join fails",
+    214955457: "an owner asks as a booking begins that no manager has seen",
+    214955812: "a reclaim ends before its drain does",
 }
 
 

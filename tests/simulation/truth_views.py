@@ -36,6 +36,7 @@ UNKNOWN = "cannot be interpreted:"
 _MOST_LINES = 6
 _STARTS = ("he next lending begins.", "opens, and the server is lent.", "moved this close after the drain had begun.")
 """The endings of the sentences in which the panel promises a lending."""
+_STARTS_ONCE_BACK = "begins once the server is back."
 
 
 class Statement(NamedTuple):
@@ -262,6 +263,11 @@ def of_panel(rows, now):
     if back_until := re.search(Claim.BACK_UNTIL.wording.format(at=r"(\d\S+Z)"), panel["brief"]["where"]):
         starts.append(int(datetime.fromisoformat(back_until[1]).timestamp()))
     statements = [Statement("panel", HOST, "starts", _is_next_used, datetime.fromtimestamp(at, ZONE)) for at in starts]
+    for at in (each["at"] for each in panel["next"] if each["what"].endswith(_STARTS_ONCE_BACK)):
+        starts.append(at)
+        statements.append(
+            Statement("panel", HOST, "starts once back", _follows_drain, datetime.fromtimestamp(at, ZONE))
+        )
     if (forecast := rows.get(row.get("forecast"))) is not None and not row.get("problems"):
         coming = (start for start, close, *rest in forecast["lendings"] if rest or close is None)
         in_row = [start for start in coming if start is not None and start > now.timestamp()][:1]
@@ -275,6 +281,12 @@ def _is_next_used(judge, at):
     if judge.story.has("duplicate"):
         return judge.begins("used", at, late=claims.JOIN, since=at)
     return judge.at(at - claims.SLACK, "deleted") or _is_created(judge, at)
+
+
+def _follows_drain(judge, at):
+    """The next Machine is created at that time, or as soon as the one before it is gone."""
+    free = next((time for time, seen in judge.record.seen if time >= at and "leaves" not in seen), at)
+    return _is_next_used(judge, free)
 
 
 async def of_history(session, rows):
