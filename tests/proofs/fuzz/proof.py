@@ -28,8 +28,8 @@ __all__ = ["Fuzzer", "fuzz"]
 _HANG_SECONDS: Final = 5.0
 _SIZES: Final = (2_000, 16_000, 128_000, 1_000_000)
 _MEASURABLE_SECONDS: Final = 0.004
-_WORST_GROWTH: Final = {4: 10, 16: 128}
-"""Of the time, by the factor of the length: linear work takes 4 and 16 times as long, quadratic work 16 and 256."""
+_WORST_GROWTH: Final = {(1, 4): 10, (1, 16): 128, (8, 16): 3}
+"""Of the time, between two multiples of a length. Linear work grows 4, 16 and 2 times, quadratic work 16, 256 and 4."""
 
 
 class _Hang(BaseException):
@@ -66,14 +66,14 @@ class Fuzzer:
         """Lengthen an input until its time can be measured, and compare that with greater lengths."""
         self.pumps += 1
         size = next((size for size in _SIZES if self._time(repeated, size) > _MEASURABLE_SECONDS), None)
-        # The longer input of a pair may also pay for newly mapped pages, so the growth has to hold over a wider span.
-        if size and all(self._outgrows(repeated, size, factor) for factor in _WORST_GROWTH):
+        # Only long inputs pay for newly mapped pages, so the growth has to hold between two long ones too.
+        spans = _WORST_GROWTH.items()
+        if size and all(self._outgrows(repeated, short * size, long * size, worst) for (short, long), worst in spans):
             self._note("more than linear time", str(repeated))
 
-    def _outgrows(self, repeated: Pump, size: int, factor: int) -> bool:
+    def _outgrows(self, repeated: Pump, short: int, long: int, worst: int) -> bool:
         # A slow run may be chance; three in a row are not.
-        worst = _WORST_GROWTH[factor]
-        return all(self._time(repeated, factor * size) > worst * self._time(repeated, size) for _ in range(3))
+        return all(self._time(repeated, long) > worst * self._time(repeated, short) for _ in range(3))
 
     def _time(self, repeated: Pump, size: int) -> float:
         # Never the same input twice in a row, which a reader may have cached.

@@ -79,7 +79,7 @@ def test_a_crash_and_a_hang_are_findings(runner: asyncio.Runner, monkeypatch: py
 
 @pytest.mark.parametrize(
     ("cost", "found"),
-    [(lambda size: size**2, True), (lambda size: size * (4 if size > 2000 else 1), False)],
+    [(lambda size: size**2, True), (lambda size: size * (20 if size > 2000 else 1), False)],
     ids=["quadratic", "linear with a step"],
 )
 def test_only_growth_that_goes_on_is_a_finding(
