@@ -38,8 +38,9 @@ def state_word(status: Status, health: Health, orders: Orders, now: datetime | N
     if place in _MOVING and blocker is Blocker.SCHEDULE:
         # The manager is the controller of most schedules, so the join or the drain may be long over.
         return Whereabouts.UNKNOWN
-    fails = late is not None or (blocker is Blocker.SERVER and health.problem(Code.BLOCKED) is not None)
-    return NOT_READY if place is Whereabouts.JOINING and (fails or cannot_scale(status)) else place
+    is_cut_off = blocker is Blocker.SERVER and health.problem(Code.BLOCKED) is not None
+    fails = late is not None or is_cut_off or health.problem(Code.FAILED) is not None or cannot_scale(status)
+    return NOT_READY if place is Whereabouts.JOINING and fails else place
 
 
 def cannot_scale(status: Status) -> bool:

@@ -211,9 +211,10 @@ def _joining(facts: Circumstances, health: Health) -> Fact:
         return Fact(Claim.NODE_LOST if status.node else Claim.MUST_REJOIN, since)
     if not facts.running and status.message_reason == Reason.WAITING_FOR_SERVER:
         return Fact(Claim.WAITS_FOR_SERVER)
-    if not facts.running or facts.blocker is Blocker.CLUSTER_API:
+    has_failed = health.problem(Code.FAILED) is not None
+    if not (facts.running or has_failed) or facts.blocker is Blocker.CLUSTER_API:
         return Fact(Claim.WAITS_TO_JOIN, since)
-    return Fact(Claim.FAILS_TO_JOIN if late is not None or health.problem(Code.FAILED) else Claim.JOINING, since)
+    return Fact(Claim.FAILS_TO_JOIN if late is not None or has_failed else Claim.JOINING, since)
 
 
 def if_past(instant: datetime | None, now: datetime) -> datetime | None:
