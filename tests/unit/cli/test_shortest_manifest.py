@@ -226,3 +226,39 @@ def test_a_corrected_address_is_not_lent_again_while_the_mistaken_machine_runs_t
     lab.run("reclaim desk --now --for 1h")
     lab.until(1, "22:20")
     assert (desk.find_machine(), bench.status["phase"]) == (None, "Active")
+
+
+@pytest.mark.contract("B15.8")
+@pytest.mark.parametrize("corrected", [False, True])
+@pytest.mark.parametrize(
+    "take_back",
+    [
+        lambda lab, _: lab.run("reclaim bench --for 2h"),
+        lambda lab, _: lab.run("reclaim bench --from 22:19 --for 2h"),
+        lambda _, bench: bench.edit(killSwitch=True),
+    ],
+    ids=["reclaim", "booking", "kill switch"],
+)
+def test_an_owner_gets_back_a_server_that_runs_under_the_id_of_another(lab, take_back, corrected):
+    desk = lend(lab, hostID="SN-1")
+    lab.until(1, "22:00")
+    bench = copy_of(desk, hostID="SN-2")
+    if corrected:
+        desk.edit(infrastructureSpec={"spec": {"address": address(2)}})
+    take_back(lab, bench)
+    for time in ("22:19", "23:00"):
+        lab.until(1, time)
+        assert address(1) not in addresses_in_use(lab)
+    assert addresses_in_use(lab) == [address(2)] * corrected
+
+
+def addresses_in_use(lab):
+    made = lab.rig.api.list(STAND_INS.machine.api_version, STAND_INS.machine.kind, "default")
+    return [each["spec"]["address"] for each in made]
+
+
+def test_a_machine_that_cannot_be_created_counts_as_not_ready(lab):
+    copy_of(lend(lab, hostID="SN-1"), hostID="SN-2")
+    lab.until(1, "19:02")
+    assert "2 not ready" in lab.run("why TimeBasedSpotSchedule/nights")
+    assert "is not ready" in lab.run("why bench")

@@ -120,6 +120,11 @@ class ServerUsers:
             found = Siblings(former_names=view.former_names(now))
             for sibling in siblings:
                 found = _with_controls(found, sibling, now)
+        if owns_address and made is not None:
+            # Either id may be the wrong one, so the owner of the other may be the one who has these jobs.
+            for server in servers:
+                for rival in self._rivals(key, server):
+                    found = _with_controls(found, SiblingControls(rival, server, rival.controls(now)), now)
         for server in _with_addresses(servers) if owns_address else servers:
             for other, objects in self._users(key, server):
                 found = self._with_use(found, other, server, objects)
@@ -152,19 +157,14 @@ class ServerUsers:
 
     def same_address(self, head: Head, named: Server) -> str:
         """B15.8: describe a ScheduledMachine with this address and port and another ``hostID``; else return ""."""
-        if not named.host_id or not named.endpoint:
+        rival = next(self._rivals(Key(head.namespace, head.name), named), None)
+        if rival is None or is_leaving(head):
             return ""
-        key = Key(head.namespace, head.name)
-        for other in self._owners(_search(self._scheduled_machines, key, Server(endpoint=named.endpoint))):
-            theirs = server_named(other)
-            conflicts = theirs is not None and theirs.endpoint == named.endpoint and theirs.has_other_id(named)
-            if conflicts and not is_leaving(other.head) and not is_leaving(head):
-                return (
-                    f"{names.KIND} {other.head.name} has the same address and port, and another hostID: correct the "
-                    "address or the hostID that is wrong, delete the one that is retired, or if the address leads to "
-                    f"several servers, label both {names.LABEL_SHARED_ADDRESS}=true"
-                )
-        return ""
+        return (
+            f"{names.KIND} {rival.key.name} has the same address and port, and another hostID: correct the address or "
+            "the hostID that is wrong, delete the one that is retired, or if the address leads to several servers, "
+            f"label both {names.LABEL_SHARED_ADDRESS}=true"
+        )
 
     def claim(self, key: Key, server: Server | None) -> None:
         """Note the server for which a ScheduledMachine is about to create objects; None once it is not.
@@ -218,6 +218,16 @@ class ServerUsers:
         else:
             servers += [binding.booked_server(each) for each in binding.own.reclaims if not each.expired(now)]
         return {server for server in servers if server is not None}
+
+    def _rivals(self, key: Key, server: Server) -> Iterator[ServerBinding]:
+        """Yield the ScheduledMachines whose spec has a server's address and port, and another ``hostID``."""
+        if not server.host_id or not server.endpoint:
+            return
+        for other in self._owners(_search(self._scheduled_machines, key, Server(endpoint=server.endpoint))):
+            theirs = server_named(other)
+            conflicts = theirs is not None and theirs.endpoint == server.endpoint and theirs.has_other_id(server)
+            if conflicts and not is_leaving(other.head):
+                yield _binding(other)
 
     def _successors(self, key: Key) -> set[Key]:
         """Return the ScheduledMachines whose status has this one among their former names."""
