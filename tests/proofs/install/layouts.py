@@ -78,7 +78,9 @@ def _split(cluster: BareCluster, project: Path) -> Facts:
     assert "cannot create" in _unmarked(cluster, "team-a", f"{SYSTEM_NAMESPACE}:5spot-providers")
     yield "Split", "a machine up and down; RBAC denies infrastructure to the providers' account"
 
-    cluster.apply("-f", project / "manifests" / "crd.yaml", "-f", MANIFESTS / "provider" / "namespace.yaml")
+    provider = ("--provider", "night_shift_provider:PROVIDER")
+    definition = run(sys.executable, "-m", "fivespot.cli", "crds", *provider, env={"PYTHONPATH": str(project)})
+    cluster.apply("-f-", "-f", MANIFESTS / "provider" / "namespace.yaml", stdin=definition)
     cluster.install(layout_values("provider"), namespace="night-shift")
     pods.append(cluster.pod("night-shift-provider", "night-shift"))
     shift = Rig.on(cluster, "team-a", "shift")
