@@ -33,6 +33,7 @@ WANTED = {
     "message": "",
     "lastTransitionTime": "2026-11-25T07:00:00Z",
 }
+LENT = {"observedGeneration": 1, "phase": "Active", "ready": True, "conditions": [WANTED]}
 
 _SHOWN_AT = """text => new Promise((resolve, reject) => {
     const end = performance.now() + 60_000;
@@ -125,7 +126,7 @@ def test_five_thousand_machines_load_update_and_scroll(visit: Visit, tmp_path: P
                 viewed = resident_bytes(manager.pid)
                 # A hidden page disconnects, so that it gets all changes as one update.
                 page.evaluate(_SET_HIDDEN, True)
-                site.call(set_status, site, machines, {"phase": "Active", "ready": True, "conditions": [WANTED]})
+                site.call(set_status, site, machines, LENT)
                 wait_for_runs(manager)
                 update(page, meter)
                 scroll(page, meter)
