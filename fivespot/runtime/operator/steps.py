@@ -331,8 +331,8 @@ class _Run(Generic[T]):
         An orderly stop holds the Lease until the runs have ended. Without the Lease, the client refuses the write.
         """
         try:
-            async with asyncio.timeout(_LAST_WRITE):
-                await self._reporter.write_fields(self._take_assigned())
+            # Before Python 3.11.3, asyncio.timeout raises no TimeoutError in a task that is being cancelled.
+            await asyncio.wait_for(self._reporter.write_fields(self._take_assigned()), _LAST_WRITE)
         except TimeoutError:
             overdue = OverdueError("the API server did not answer before the controller stopped")
             _warn_of_lost_status(self._shared, self._context.object, overdue)
