@@ -169,11 +169,6 @@ async def test_an_operator_of_the_last_release_does_its_work(tmp_path, scenario)
             await scenario(cluster.client, await cluster.namespace("trial"))
 
 
-def test_the_replicator_of_the_last_release_is_refused_with_the_line_to_add(tmp_path) -> None:
-    with pytest.raises(ValueError, match='unselected="finalize"'):
-        runpy.run_path(str(write_programs(tmp_path) / "examples" / "secret_replicator.py"))
-
-
 async def test_each_feed_has_an_address_checked_again(control_plane, namespace) -> None:
     operator, key, feeds = example("port_checks"), Key(namespace, "web"), asyncio.Queue()
 

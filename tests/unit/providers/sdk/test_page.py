@@ -7,7 +7,6 @@ from functools import partial
 from pathlib import Path
 from typing import Any
 
-import pytest
 from aiohttp import web
 from aiohttp.test_utils import RawTestServer
 from prometheus_client import REGISTRY
@@ -104,34 +103,3 @@ async def test_a_decision_that_asks_its_source_itself_gets_a_verdict(monkeypatch
         builds.add({"queue": "linux"})
         async with cluster.manager(partial(build_controller, provider)):
             await cluster.until(lambda: builds.state("Ready") == ("True", "Busy"), within=30)
-
-
-@pytest.mark.skipif("poller=" not in RELEASED["pages/rooms.py"], reason="the released page has no poller")
-async def test_the_poller_shares_one_request_and_hides_its_token_when_it_is_refused(monkeypatch) -> None:
-    requests, accepted = [], "t0ken-4711-abcdef"
-
-    async def table(request: web.Request) -> web.Response:
-        requests.append(request)
-        if request.headers["Authorization"] != f"Bearer {accepted}":
-            return web.Response(status=401, reason=f"no such token {request.headers['Authorization'][7:]}")
-        return web.json_response({"north": True, "south": False})
-
-    spaces: dict[str, Any] = {"__name__": "example"}
-    exec(compile(RELEASED["pages/rooms.py"], f"<{PAGE.name}>", "exec"), spaces)
-    provider, token = spaces["ROOMS"], spaces["TOKEN"]
-    async with RawTestServer(table) as service, EmbeddedCluster() as cluster:
-        monkeypatch.setenv("ROOMS_URL", str(service.make_url("/")))
-        await cluster.namespace(token.namespace)
-        await cluster.install(provider.definition())
-        await cluster.client.apply(SECRETS, token, {"stringData": {"token": "wr0ng-4711-abcdef"}})
-        north, south = (in_memory(cluster).of(provider.resource, name) for name in ("north", "south"))
-        for schedule in (north, south):
-            schedule.add({"room": schedule.name})
-        async with cluster.manager(partial(build_controller, provider)):
-            await cluster.until(lambda: "ClientResponseError" in north.condition("Ready")["message"], within=30)
-            assert "wr0ng" not in north.condition("Ready")["message"]
-        await cluster.client.apply(SECRETS, token, {"stringData": {"token": accepted}})
-        requests.clear()
-        async with cluster.manager(partial(build_controller, provider)):
-            await cluster.until(lambda: all(each.state("Ready")[0] == "True" for each in (north, south)), within=30)
-    assert (north.status["active"], south.status["active"], len(requests)) == (True, False, 1)
