@@ -288,6 +288,7 @@ class _Rules:
         # B14.3: the removal of that Machine counts in this period too only if it is late there.
         late_again = [at for at in given_up if may_be_overdue & Spans([(at, (~(going | unseen)).first(at))])]
         outlasted = len(list(self.outlasted_deadlines()))
+        called_off = sum(at not in unserved for at in set(self.late_handbacks_called_off()))
         lives = len(self.lives)
         # B14.8, B18.3: a Machine that never comes up is a missed start, and no hand-back unless its removal is late.
         came_up = self.seen(ready)
@@ -295,10 +296,11 @@ class _Rules:
         never_up = [life for life in self.lives if not (life.ready and any(up for *_, up in life.ready.spans()))]
         removed_in_time = sum(not may_be_overdue & self.noticed([(life.created, life.gone)]) for life in never_up)
         late_starts = sum(life in came_up for life in self.seen(slow))
-        most_handbacks = lives - removed_in_time + len(unserved & self.running) + len(late_again) + outlasted
+        stayed = len(unserved & self.running) + called_off
+        most_handbacks = lives - removed_in_time + stayed + len(late_again) + outlasted
         expected = {
             "seconds ready": (ready.seconds - blur, ready.seconds + blur),
-            "activations": (lives, lives + len(unserved) + len(given_up) + outlasted),
+            "activations": (lives, lives + len(unserved) + called_off + len(given_up) + outlasted),
             "late starts": (late_starts, len(may_be_slow & self.may_be_wanted & self.attended)),
             "hand-backs": (len(came_up), most_handbacks),
             "late hand-backs": (len(self.seen(overdue)), len(may_be_overdue) + outlasted),
@@ -321,6 +323,13 @@ class _Rules:
             for begin, end in late_start | after_late_handback:
                 if life.deleted <= begin < life.gone and self.running.first(begin) >= end:
                     yield end
+
+    def late_handbacks_called_off(self):
+        """B14.5, B14.8: yield when a Machine is wanted again that was reported as late, and has not been deleted."""
+        for begin, _ in Spans.where(self.notes.late, "HandbackOverdue", "HeldPastClose"):
+            wanted = self.may_be_wanted.first(begin)
+            if any(life.created <= begin < wanted < life.deleted for life in self.lives):
+                yield wanted
 
     def outlasted_deadlines(self):
         """B11.8: yield each deadline that a Machine outlasted in an outage, and that was put off in the same outage.

@@ -30,6 +30,7 @@ RARE_DAYS = {
     620172: "a close is withdrawn and its deadline passes while no manager runs",
     620184: "a machine is wanted again during a removal that the stop had made late",
     9300090: "an outage and a slow provider make a reclaim overdue before the deadline of the close",
+    661470939: "a reclaim that the stop had made late ends before the Machine is deleted",
 }
 
 
