@@ -262,3 +262,20 @@ def test_a_machine_that_cannot_be_created_counts_as_not_ready(lab):
     lab.until(1, "19:02")
     assert "2 not ready" in lab.run("why TimeBasedSpotSchedule/nights")
     assert "is not ready" in lab.run("why bench")
+
+
+@pytest.mark.contract("B11.7")
+@pytest.mark.parametrize("policy", ["HandBack", "Keep"])
+def test_a_reclaim_does_not_erase_the_close_of_a_broken_schedule_for_a_server_that_is_already_back(lab, policy):
+    lend(lab, handback=DEADLINE | {"onScheduleFailure": policy})
+    lab.until(2, "06:00")
+    lab.run("reclaim desk --for 58m")
+    lab.until(2, "06:59")
+    misspell(lab)
+    lab.until(2, "08:00")
+    lab.run("reclaim desk --for 1h")
+    lab.until(2, "09:10")
+    assert not is_lent(lab)
+    lab.rig.of(HOURS, "nights").edit(timezone=ZONE)
+    lab.until(2, "19:10")
+    assert is_lent(lab)

@@ -76,6 +76,9 @@ def timeliness(snapshot: Snapshot, plan: Plan) -> Timeliness:
         result = _while_leaving(snapshot, plan)
     else:
         result = _once_gone(snapshot, plan)
+    if snapshot.deadline.handing_back and snapshot.deadline.close is None and not plan.want.by_schedule:
+        # B11.7: only the reason in status told that the window was ending, and a control now replaces that reason.
+        result = replace(result, close=whole_second(snapshot.now))
     if snapshot.host is not NO_EVIDENCE:
         result = _with_unreachable_guard(snapshot, result)
     missed = missed_deadline(snapshot)
