@@ -26,7 +26,7 @@ the command that repeats it.
   ./dev prove simulation --for 3600            an hour of random days
   ./dev prove life --seed 5000 --cases 200     200 days in the life of lent servers
 
-All proofs together take about five hours on two idle cores. They need root, and the programs that
+All proofs together take several hours on two idle cores. They need root, and the programs that
 docs/develop/releasing.md lists. They compile Kubernetes {NEWEST_KUBERNETES}, unless FIVESPOT_KUBERNETES_VERSION or
 KUBEBUILDER_ASSETS chooses another release.
 

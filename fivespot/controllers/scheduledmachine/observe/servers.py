@@ -121,7 +121,8 @@ class ServerUsers:
             for sibling in siblings:
                 found = _with_controls(found, sibling, now)
         if owns_address and made is not None:
-            # Either id may be the wrong one, so the owner of the other may be the one who has these jobs.
+            # B15.8: nobody knows which hostID is right. The Machine may therefore run on the rival's server, and it
+            # obeys the rival's reclaims, bookings and kill switch.
             for server in servers:
                 for rival in self._rivals(key, server):
                     found = _with_controls(found, SiblingControls(rival, server, rival.controls(now)), now)
