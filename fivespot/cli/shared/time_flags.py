@@ -68,11 +68,12 @@ def read_from(text: str, now: datetime, zone: Zone | None) -> datetime:
     return start
 
 
-def passed_start(text: str, now: datetime, zone: Zone) -> datetime | None:
-    """Return the time of the last 24 hours that a start in words, such as "mon 18:00", could also have meant."""
+def passed_start(text: str, start: datetime, now: datetime, zone: Zone) -> datetime | None:
+    """Return the time of the last 24 hours that words such as "mon 18:00" more likely mean than the coming start."""
     words = read_day_and_time("--from", text, end=False)
     earlier = None if words is None else words.first(zone, now, now - timedelta(days=1), after=True)
-    return earlier if earlier is not None and earlier <= now else None
+    # At noon, 19:00 can only mean the coming evening.
+    return earlier if earlier is not None and timedelta() <= now - earlier <= start - now else None
 
 
 def _shown(zone: Zone | None, instant: datetime) -> str:

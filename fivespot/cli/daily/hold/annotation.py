@@ -87,9 +87,11 @@ class EndAndReason:
         if self.start is None:
             return ""
         zone = await zone_for_input(session, summarize_machine(machine).schedule)
-        passed = None if zone is None else passed_start(self.start, now, zone)
         start, end = await self.times(session, machine, now)
-        if passed is None or start is None or (end is not None and passed + (end - start) <= now):
+        if zone is None or start is None:
+            return ""
+        passed = passed_start(self.start, start, now, zone)
+        if passed is None or (end is not None and passed + (end - start) <= now):
             return ""
         return (
             f"--from {self.start} has just passed, so the booking begins only at {rfc3339(start)}, and the server can "

@@ -36,9 +36,8 @@ def just_passed_warning(start: str | None, override: Override, now: datetime, zo
     """Warn if the text of ``--from`` more likely means a start that has passed and would still hold; else ""."""
     if start is None or zone is None or override.begin is None:
         return ""
-    passed = passed_start(start, now, zone)
-    # At noon, 19:00 can only mean the coming evening.
-    if passed is None or now - passed > override.begin - now:
+    passed = passed_start(start, override.begin, now, zone)
+    if passed is None:
         return ""
     would_be_over = isinstance(override.until, datetime) and passed + (override.until - override.begin) <= now
     if would_be_over:

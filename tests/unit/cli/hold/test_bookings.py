@@ -155,6 +155,7 @@ def test_it_warns_of_a_start_that_cannot_be_kept(rig):
         (1200, "%a %H:%M", "--until forever", True),
         (180, "%a %H:%M", "--for 2h", False),
         (-90, "%a %H:%M", "--for 9d", False),
+        (-300, "%H:%M", "--for 24h", False),
     ],
 )
 def test_a_start_that_has_just_passed_is_not_silently_taken_for_a_later_day(rig, minutes_ago, form, end, warned):
