@@ -289,6 +289,8 @@ class _Rules:
         late_again = [at for at in given_up if may_be_overdue & Spans([(at, (~(going | unseen)).first(at))])]
         outlasted = len(list(self.outlasted_deadlines()))
         called_off = sum(at not in unserved for at in set(self.late_handbacks_called_off()))
+        # The hand-back of the period that begins then can be late at once, with no time in between.
+        late_at_once = sum(at in may_be_overdue for at in set(self.late_handbacks_called_off()))
         lives = len(self.lives)
         # B14.8, B18.3: a Machine that never comes up is a missed start, and no hand-back unless its removal is late.
         came_up = self.seen(ready)
@@ -303,7 +305,7 @@ class _Rules:
             "activations": (lives, lives + len(unserved) + called_off + len(given_up) + outlasted),
             "late starts": (late_starts, len(may_be_slow & self.may_be_wanted & self.attended)),
             "hand-backs": (len(came_up), most_handbacks),
-            "late hand-backs": (len(self.seen(overdue)), len(may_be_overdue) + outlasted),
+            "late hand-backs": (len(self.seen(overdue)), len(may_be_overdue) + outlasted + late_at_once),
         }
         self.counts["histories"] += 1
         self.counts["histories with one right count"] += all(low == high for low, high in list(expected.values())[1:])

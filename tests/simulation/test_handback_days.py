@@ -31,6 +31,7 @@ RARE_DAYS = {
     620184: "a machine is wanted again during a removal that the stop had made late",
     9300090: "an outage and a slow provider make a reclaim overdue before the deadline of the close",
     661470939: "a reclaim that the stop had made late ends before the Machine is deleted",
+    862267577: "a machine that the stop had made late is enabled again after its announced close",
 }
 
 

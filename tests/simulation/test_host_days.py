@@ -29,6 +29,7 @@ RARE_DAYS = {
     1200437: "a host is taken back and moves to another set while its schedule is misspelt",
     1200475: "a guarded Machine is deleted in the instant of its join",
     7100019: "a guard stops after a restore, and the manager returns in the next window",
+    862267650: "a join ends in the instant of its Machine's deletion, and the host is cut off before its clean-up",
 }
 DAYS_WITH_EDITS = {
     127: "the address of an unguarded server is edited before it is late",
