@@ -147,7 +147,9 @@ def _standing(server: _Server, holder: MachineRow) -> Standing:
     hangs_since_deadline = word == Whereabouts.RETURNING and blocker and holder.overdue_since
     if word == LATE or hangs_since_deadline:
         return _late(holder, server.now)
-    if word in (WITHOUT_MANAGER, WITHOUT_CLUSTER_API, Whereabouts.UNKNOWN):
+    # One manager serves all siblings, so it is missing for the holder too if it has not seen another one's booking.
+    lacks_manager = holder.lent and any(each.word == WITHOUT_MANAGER for each in server.machines)
+    if lacks_manager or word in (WITHOUT_MANAGER, WITHOUT_CLUSTER_API, Whereabouts.UNKNOWN):
         # That jobs may still run is worse news than a sibling without a report.
         return _NOT_CONFIRMED if server.own.word == Whereabouts.NOT_CONFIRMED else _not_known(holder)
     if word == Whereabouts.UNREACHABLE:

@@ -14,7 +14,7 @@ from fivespot.ui.rows.coming import FindRow, due_back, lendings_of, next_start
 from fivespot.views.explanation.brief import Brief
 from fivespot.views.facts import Claim, Fact
 
-_PROMISES: Final = (Claim.OPENS_AND_LENDS, Claim.OPENS_LATE, Claim.OPENS_AND_RETRIES)
+_PROMISES: Final = (Claim.OPENS_AND_LENDS, Claim.OPENS_DURING_DRAIN, Claim.OPENS_LATE, Claim.OPENS_AND_RETRIES)
 _TELLS_OF_START: Final = (*_PROMISES, Claim.OPENS_IF_IT_ANSWERS, Claim.LENT_AGAIN, Claim.BACK_UNTIL)
 
 

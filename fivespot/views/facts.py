@@ -130,6 +130,7 @@ class Claim(Enum):
     OPENS_TOO_BRIEFLY = "schedule {words} opens, but for too short a time to lend the server"
     OPENS_AND_RETRIES = "schedule {words} opens, and the server tries again to join"
     OPENS_DURING_BOOKING = "schedule {words} opens, but the server stays back for a booking"
+    OPENS_DURING_DRAIN = "schedule {words} opens, and the next lending begins once the server is back"
     OPENS_DURING_GRACE = "schedule {words} opens again before the grace period ends, so the server stays lent"
     LENT_AGAIN = "the server is lent again, because {words} moved this close after the drain had begun"
     BOOKING_BEGINS = "booked {words}"

@@ -39,7 +39,8 @@ def state_word(status: Status, health: Health, orders: Orders, now: datetime | N
         # The manager is the controller of most schedules, so the join or the drain may be long over.
         return Whereabouts.UNKNOWN
     is_cut_off = blocker is Blocker.SERVER and health.problem(Code.BLOCKED) is not None
-    fails = late is not None or is_cut_off or health.problem(Code.FAILED) is not None or cannot_scale(status)
+    cannot_start = health.problem(Code.FAILED) or (not status.has_machine and health.problem(Code.NOT_LAUNCHABLE))
+    fails = late is not None or is_cut_off or cannot_start or cannot_scale(status)
     return NOT_READY if place is Whereabouts.JOINING and fails else place
 
 

@@ -59,6 +59,11 @@ def lent_from(judge, at):
     return judge.at(at + JOIN, "lent")
 
 
+def once_gone(judge, at):
+    """Return that time, or the later one at which the Machine that is leaving then is gone."""
+    return next((time for time, seen in judge.record.seen if time >= at and "leaves" not in seen), at)
+
+
 def guard_stops(judge, at):
     return judge.begins("free", at)
 
@@ -211,6 +216,7 @@ CLAIMS = {
     Claim.OPENS_TOO_BRIEFLY: both(opens, lambda judge, at: judge.begins("Machine", at + EARLY, early=STEP, late=None)),
     Claim.OPENS_AND_RETRIES: both(opens, hedge),
     Claim.OPENS_DURING_BOOKING: both(opens, _stays_back),
+    Claim.OPENS_DURING_DRAIN: both(opens, lambda judge, at: lent_from(judge, once_gone(judge, at))),
     Claim.OPENS_DURING_GRACE: both(opens, lambda judge, at: judge.at(at + JOIN, "lent")),
     Claim.LENT_AGAIN: lent_from,
     Claim.BOOKING_BEGINS: unwanted,

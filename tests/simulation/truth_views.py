@@ -27,7 +27,7 @@ from fivespot.views.tree import whole_tree
 from support.targets import TABLE
 
 from . import truth_claims as claims
-from .truth_claims import BLOCKERS, CLAIMS, HEDGE, WORDS
+from .truth_claims import BLOCKERS, CLAIMS, HEDGE, WORDS, once_gone
 from .truth_plan import HOST, ZONE
 from .truth_record import Reader
 
@@ -285,8 +285,7 @@ def _is_next_used(judge, at):
 
 def _follows_drain(judge, at):
     """The next Machine is created at that time, or as soon as the one before it is gone."""
-    free = next((time for time, seen in judge.record.seen if time >= at and "leaves" not in seen), at)
-    return _is_next_used(judge, free)
+    return _is_next_used(judge, once_gone(judge, at))
 
 
 async def of_history(session, rows):

@@ -107,7 +107,9 @@ def _effect_of_opening(evaluated: Evaluated, facts: Circumstances, at: datetime)
         return Claim.OPENS_DURING_GRACE
     if evaluated.around.shared:
         return Claim.OPENS_IF_IT_IS_FREE
-    return Claim.OPENS_AND_LENDS if is_sure_to_lend(evaluated.schedule, evaluated.situation) else Claim.OPENS_LATE
+    if not is_sure_to_lend(evaluated.schedule, evaluated.situation):
+        return Claim.OPENS_LATE
+    return Claim.OPENS_DURING_DRAIN if facts.ending is not None and at < facts.ending.back else Claim.OPENS_AND_LENDS
 
 
 def _closing(evaluated: Evaluated, facts: Circumstances, close: datetime) -> Fact:
