@@ -7,9 +7,10 @@ an unconfirmed hand-back (a Machine is gone, but Pods may still run on its serve
 :class:`ServerBinding` holds that state for one ScheduledMachine, and :class:`Servers` indexes bindings by server.
     ``Servers(bindings).of(binding)`` returns a :class:`ServerView`, which queries the siblings and stores nothing.
 
-A sibling's *controls*, such as its kill switch, reclaims and bookings, apply to the server in three cases:
+A sibling's *controls*, such as its kill switch, reclaims and bookings, apply to the server in four cases:
 
 * Its spec names the server, its Machine was made for it, or it was on it when the reclaim or kill switch began (B15.3).
+* The same holds for the server's address and port under another ``hostID``, unless that address is shared (B15.8).
 * This ScheduledMachine has replaced it, even if the address was edited since (B15.7).
 * Its set has moved it away, and it has bookings that were made for this server. Only those count (D9.2).
 """
@@ -32,7 +33,7 @@ from .control_inputs import OwnControls, Switches, evaluate_controls, read_own_c
 from .controls import ControlDecision
 from .former_names import booked_servers, is_leaving
 from .host_status import HostStatus, UnconfirmedHandback
-from .servers import Server, read_server, server_of
+from .servers import Server, acknowledges_shared_address, read_server, server_of, with_addresses
 from .status import Status, mapping_at
 
 
@@ -61,6 +62,8 @@ class ServerBinding(msgspec.Struct, frozen=True, kw_only=True):
     key: Key
     server: Server | None = None
     """The server in its spec."""
+    shares_address: bool = False
+    """Its label says that other servers have its address and port on purpose."""
     machine_server: Server | None = None
     """The server that its Machine was made for. Only a reader of Machines sets it."""
     server_at_reclaim: Server | None = None
@@ -118,6 +121,7 @@ def binding_from(head: Head, server: Server | None, switches: Switches, status: 
     return ServerBinding(
         key=Key(head.namespace, head.name),
         server=server,
+        shares_address=acknowledges_shared_address(head.labels),
         server_at_reclaim=read_server(status.raw.get("stoppedOn")),
         booked_servers=booked_servers(head.annotations),
         own=read_own_controls(switches, head.annotations),
@@ -169,42 +173,45 @@ class ServerView:
     :param servers: the servers that count instead of the spec's, if the Machine was made for another server.
     """
 
-    __slots__ = ("_binding", "_index", "_servers")
+    __slots__ = ("_binding", "_index", "_servers", "_suspects")
 
     def __init__(self, binding: ServerBinding, index: BindingIndex, servers: Sequence[Server] | None = None) -> None:
         self._binding = binding
         self._index = index
         self._servers = servers if servers is not None else () if binding.server is None else (binding.server,)
+        # B15.8: of two ids at one address either may be wrong, so whatever is at its address may be this server.
+        self._suspects = self._servers if binding.shares_address else tuple(with_addresses(self._servers))
 
     @property
     def siblings(self) -> list[ServerBinding]:
-        """The other ScheduledMachines whose spec names the server."""
-        return [binding for binding, server in self._find(Role.ON) if server.same_as(binding.server)]
+        """The other ScheduledMachines whose spec names the server, or its address."""
+        found = self._find(Role.ON, self._suspects)
+        return list({binding.key: binding for binding, server in found if server.same_as(binding.server)}.values())
 
     @property
     def occupant(self) -> ServerBinding | None:
         """A sibling whose Machine is on the server."""
-        return next(
-            (binding for binding, server in self._find(Role.ON) if server.same_as(binding.machine_server)), None
-        )
+        found = self._find(Role.ON, self._suspects)
+        return next((binding for binding, server in found if server.same_as(binding.machine_server)), None)
 
     def unconfirmed_handbacks(self) -> Iterator[ReportedHandback]:
         """Yield each unconfirmed hand-back of the server, first those that this ScheduledMachine reports."""
-        reporters = (binding for binding, _ in self._find(Role.UNCONFIRMED))
+        reporters = (binding for binding, _ in self._find(Role.UNCONFIRMED, self._servers))
         for bindings in ((self._binding,), reporters):
             for binding in bindings:
                 for handback in binding.unconfirmed:
-                    if self._is_this_server(read_server(handback.server)):
+                    if _is_among(read_server(handback.server), self._servers):
                         yield ReportedHandback(binding.key, handback)
 
     def sibling_controls(self, now: datetime) -> list[SiblingControls]:
         """Return the reclaims, bookings and other controls that count for the server, once for each sibling."""
         by_key: dict[Key, SiblingControls] = {}
-        on_server = list(self._find(Role.ON))
+        on_server = list(self._find(Role.ON, self._suspects))
         for binding, server in (*on_server, *self._predecessors(on_server)):
             by_key.setdefault(binding.key, SiblingControls(binding, server, binding.controls(now)))
-        for binding, server in self._find(Role.BOOKED):
-            bookings = tuple(each for each in binding.own.reclaims if self._is_this_server(binding.booked_server(each)))
+        for binding, server in self._find(Role.BOOKED, self._suspects):
+            reclaims = binding.own.reclaims
+            bookings = tuple(each for each in reclaims if _is_among(binding.booked_server(each), self._suspects))
             by_key.setdefault(binding.key, SiblingControls(binding, server, OwnControls(reclaims=bookings), moved=True))
         return list(by_key.values())
 
@@ -220,20 +227,14 @@ class ServerView:
         """Return the names of replaced ScheduledMachines that still block or book the server, for the status."""
         return tuple(
             binding.key.name
-            for binding, server in self._predecessors(self._find(Role.ON))
+            for binding, server in self._predecessors(self._find(Role.ON, self._servers))
             if SiblingControls(binding, server, binding.controls(now)).blocking_decision(now)
             or first_booking(binding.own.reclaims, now)
         )
 
-    def _find(self, role: Role) -> Iterator[tuple[ServerBinding, Server]]:
-        return (
-            (binding, server)
-            for server in self._servers
-            for binding in self._index.find(self._binding.key, server, role)
-        )
-
-    def _is_this_server(self, other: Server | None) -> bool:
-        return any(server.same_as(other) for server in self._servers)
+    def _find(self, role: Role, servers: Iterable[Server]) -> Iterator[tuple[ServerBinding, Server]]:
+        key = self._binding.key
+        return ((binding, server) for server in servers for binding in self._index.find(key, server, role))
 
     def _predecessors(
         self, on_server: Iterable[tuple[ServerBinding, Server]]
@@ -245,7 +246,7 @@ class ServerView:
         key, spec_server = self._binding.key, self._binding.server
         candidates = set(self._binding.former_names)
         for binding, server in on_server:
-            if binding.leaving and server.same_as(spec_server):
+            if binding.leaving and server in self._servers and server.same_as(spec_server):
                 candidates.update((binding.key.name, *binding.former_names))
         for candidate in sorted(candidates - {key.name}):
             former = self._index.get(Key(key.namespace, candidate))
@@ -256,6 +257,10 @@ class ServerView:
                 and not (spec_server and spec_server.has_other_id(former.server))
             ):
                 yield former, former.server
+
+
+def _is_among(server: Server | None, servers: Iterable[Server]) -> bool:
+    return any(each.same_as(server) for each in servers)
 
 
 class Servers:

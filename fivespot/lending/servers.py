@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Iterable, Iterator, Mapping
 from contextlib import suppress
 from ipaddress import IPv6Address
 from typing import Any, Final
@@ -109,6 +109,14 @@ def server_of(spec: Mapping[str, Any]) -> Server | None:
     given = embedded.get("spec") if isinstance(embedded, Mapping) else None
     fields = given if isinstance(given, Mapping) else {}
     return server_at(spec.get("hostID"), fields.get("address"), fields.get("port"))
+
+
+def with_addresses(servers: Iterable[Server]) -> Iterator[Server]:
+    """Yield each server, and after one with an id its bare address, which matches every id."""
+    for server in servers:
+        yield server
+        if server.host_id and server.endpoint:
+            yield Server(endpoint=server.endpoint)
 
 
 def acknowledges_shared_address(labels: Mapping[str, str]) -> bool:

@@ -9,6 +9,7 @@ from fivespot.api import names
 from fivespot.cli.setup.demo.sample import HOURS, STAND_INS, ZONE, embedded_spec
 from fivespot.lending.reset import clean_up_field
 from fivespot.testing.clusterapi import SIMULATED
+from support.page import shown
 from unit.cli.lab import address, march
 
 DEADLINE = {"deadline": "0s"}
@@ -225,7 +226,9 @@ def test_a_corrected_address_is_not_lent_again_while_the_mistaken_machine_runs_t
     assert bench.status["serverInUseBy"] == "desk"
     lab.run("reclaim desk --now --for 1h")
     lab.until(1, "22:20")
-    assert (desk.find_machine(), bench.status["phase"]) == (None, "Active")
+    assert (desk.find_machine(), bench.status["takenBackBy"]) == (None, "desk")
+    lab.until(1, "23:15")
+    assert bench.status["phase"] == "Active"
 
 
 @pytest.mark.contract("B15.8")
@@ -250,6 +253,80 @@ def test_an_owner_gets_back_a_server_that_runs_under_the_id_of_another(lab, take
         lab.until(1, time)
         assert address(1) not in addresses_in_use(lab)
     assert addresses_in_use(lab) == [address(2)] * corrected
+
+
+def swap_addresses(desk):
+    copy_of(desk, hostID="SN-2")
+    desk.edit(infrastructureSpec={"spec": {"address": address(2)}})
+
+
+def change_name_and_id(desk):
+    copy_of(desk, hostID="sn-1")
+    desk.delete()
+
+
+@pytest.mark.contract("B15.8")
+@pytest.mark.parametrize(
+    ("order", "edit"),
+    [("--for 24h", swap_addresses), ("--for 24h", change_name_and_id), ("--from 18:00 --for 18h", change_name_and_id)],
+)
+def test_a_reclaim_covers_its_address_under_every_id(lab, order, edit):
+    desk = lend(lab, hostID="SN-1")
+    lab.until(1, "13:00")
+    lab.run(f"reclaim desk {order}")
+    lab.until(1, "14:00")
+    edit(desk)
+    lab.until(1, "19:10")
+    assert addresses_in_use(lab) == []
+    lab.until(2, "19:10")
+    assert address(1) in addresses_in_use(lab)
+
+
+@pytest.mark.contract("B15.8")
+def test_a_reclaim_behind_a_shared_address_keeps_neither_another_server_nor_its_deleted_object(lab):
+    desk = lend(lab, hostID="SN-1")
+    copy_of(desk, hostID="SN-2").patch(metadata={"labels": {names.LABEL_SHARED_ADDRESS: "true"}})
+    lab.run("reclaim desk --for 24h")
+    lab.until(1, "13:00")
+    desk.delete()
+    lab.until(1, "19:10")
+    assert (desk.find(), addresses_in_use(lab)) == (None, [address(1)])
+
+
+def standing(lab, name):
+    return lab.rig.do(shown(lab.rig.client, "default", name))["standing"]["title"]
+
+
+def test_the_card_of_a_copied_row_says_that_the_server_at_its_address_is_lent(lab):
+    desk = lend(lab, hostID="SN-1")
+    lab.until(1, "22:00")
+    copy_of(desk, hostID="SN-2")
+    lab.until(1, "22:05")
+    assert standing(lab, "bench").startswith("Lent")
+
+
+def test_no_card_promises_a_hand_back_for_a_booking_of_a_sibling_that_no_manager_has_seen(lab):
+    desk = lend(lab, handback=DEADLINE)
+    copy_of(desk, enabled=False)
+    lab.until(1, "22:00")
+    lab.rig.do(lab.manager.kill())
+    lab.run("reclaim bench --from 23:00 --for 2h")
+    lab.until(1, "23:30")
+    assert [standing(lab, name) for name in ("desk", "bench")] == ["Not known"] * 2
+
+
+def test_a_schedule_that_opens_during_the_drain_lends_the_server_only_after_it(lab):
+    lend(lab, nodeDrainTimeout="30m")
+    lab.until(1, "22:00")
+    lab.rig.of(HOURS, "nights").edit(windows=[{"days": ["mon-fri"], "start": "22:15", "end": "07:00"}])
+    lab.until(1, "22:02")
+    assert "once the server is back" in " ".join(lab.run("why desk").split())
+
+
+def test_a_machine_whose_cluster_is_missing_counts_as_not_ready(lab):
+    lend(lab, clusterName="prd")
+    lab.until(1, "19:02")
+    assert "1 not ready" in lab.run("why TimeBasedSpotSchedule/nights")
 
 
 def addresses_in_use(lab):

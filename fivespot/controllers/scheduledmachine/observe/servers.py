@@ -18,7 +18,7 @@ from fivespot.lending.control_inputs import Switches
 from fivespot.lending.controls import Want
 from fivespot.lending.former_names import is_leaving, unexpired_reclaims
 from fivespot.lending.server_view import Role, ServerBinding, ServerView, SiblingControls, binding_from
-from fivespot.lending.servers import Server, read_server, server_at
+from fivespot.lending.servers import Server, acknowledges_shared_address, read_server, server_at, with_addresses
 from fivespot.lending.status import Status
 from fivespot.runtime import Change, ChangeType, Head, Informer, Key, Object
 from fivespot.runtime.errors import ProtocolError
@@ -109,24 +109,19 @@ class ServerUsers:
 
         :param made: its Machine, or else a leftover. While there is one, its server counts instead of the spec's.
         :param former_names: the ScheduledMachines that it has replaced, from ``status.formerNames``.
-        :param owns_address: no other server is behind its address and port, so objects there use it under any id.
+        :param owns_address: no other server is behind its address and port, so what is there counts under any id.
         """
         servers = _servers_of_child(made, named) if made is not None else () if named is None else (named,)
         if not servers and not former_names:
             return NO_SIBLINGS
-        view = ServerView(ServerBinding(key=key, server=named, former_names=former_names), self, servers)
+        binding = ServerBinding(key=key, server=named, shares_address=not owns_address, former_names=former_names)
+        view = ServerView(binding, self, servers)
         found = NO_SIBLINGS
         if siblings := view.sibling_controls(now):
             found = Siblings(former_names=view.former_names(now))
             for sibling in siblings:
                 found = _with_controls(found, sibling, now)
-        if owns_address and made is not None:
-            # B15.8: nobody knows which hostID is right. The Machine may therefore run on the rival's server, and it
-            # obeys the rival's reclaims, bookings and kill switch.
-            for server in servers:
-                for rival in self._rivals(key, server):
-                    found = _with_controls(found, SiblingControls(rival, server, rival.controls(now)), now)
-        for server in _with_addresses(servers) if owns_address else servers:
+        for server in with_addresses(servers) if owns_address else servers:
             for other, objects in self._users(key, server):
                 found = self._with_use(found, other, server, objects)
         return found
@@ -144,9 +139,10 @@ class ServerUsers:
     def with_dependents(self, found: Siblings, obj: Object, now: datetime) -> Siblings:
         """Add the undeleted siblings that only the reclaims or the kill switch of ``obj`` keep off the server."""
         servers = self._servers(obj, now)
-        keys = {other for server in servers for other in self._sibling_keys(obj.key, server)} | self._successors(
-            obj.key
-        )
+        keys = {other for server in servers for other in self._sibling_keys(obj.key, server)}
+        at_address = {other for server in with_addresses(servers) for other in self._sibling_keys(obj.key, server)}
+        keys |= {other.key for other in self._owners(at_address) if not acknowledges_shared_address(other.head.labels)}
+        keys |= self._successors(obj.key)
         undeleted = [other.head for other in self._owners(keys) if not other.head.deleting]
         # A reclaim that is written in Git comes along with a rename, so the new object does not depend on the old one.
         annotations = obj.head.annotations
@@ -158,8 +154,11 @@ class ServerUsers:
 
     def same_address(self, head: Head, named: Server) -> str:
         """B15.8: describe a ScheduledMachine with this address and port and another ``hostID``; else return ""."""
-        rival = next(self._rivals(Key(head.namespace, head.name), named), None)
-        if rival is None or is_leaving(head):
+        if not named.host_id or not named.endpoint or is_leaving(head):
+            return ""
+        keys = _search(self._scheduled_machines, Key(head.namespace, head.name), Server(endpoint=named.endpoint))
+        rival = next((other for other in self._owners(keys) if _is_rival(other, named)), None)
+        if rival is None:
             return ""
         return (
             f"{names.KIND} {rival.key.name} has the same address and port, and another hostID: correct the address or "
@@ -220,16 +219,6 @@ class ServerUsers:
             servers += [binding.booked_server(each) for each in binding.own.reclaims if not each.expired(now)]
         return {server for server in servers if server is not None}
 
-    def _rivals(self, key: Key, server: Server) -> Iterator[ServerBinding]:
-        """Yield the ScheduledMachines whose spec has a server's address and port, and another ``hostID``."""
-        if not server.host_id or not server.endpoint:
-            return
-        for other in self._owners(_search(self._scheduled_machines, key, Server(endpoint=server.endpoint))):
-            theirs = server_named(other)
-            conflicts = theirs is not None and theirs.endpoint == server.endpoint and theirs.has_other_id(server)
-            if conflicts and not is_leaving(other.head):
-                yield _binding(other)
-
     def _successors(self, key: Key) -> set[Key]:
         """Return the ScheduledMachines whose status has this one among their former names."""
         return set(self._scheduled_machines.keys_by_index(_INDEX, _successor_value(*key)))
@@ -242,7 +231,7 @@ class ServerUsers:
         return _search(self._scheduled_machines, key, server) | self._keys_with_children_on(key, server)
 
     def _enqueue_siblings(self, key: Key, servers: Iterable[Server]) -> None:
-        for server in _with_addresses(servers):
+        for server in with_addresses(servers):
             for other in self._sibling_keys(key, server):
                 if self._scheduled_machines.get(other) is not None:
                     self._enqueue(other, 0.0)
@@ -324,12 +313,11 @@ def _servers_of_child(child: Head, in_spec: Server | None) -> tuple[Server, ...]
     return (annotated, in_spec) if annotated.endpoint == in_spec.endpoint else (annotated,)
 
 
-def _with_addresses(servers: Iterable[Server]) -> Iterator[Server]:
-    """Yield each server, and after one with an id its bare address, which matches every id."""
-    for server in servers:
-        yield server
-        if server.host_id and server.endpoint:
-            yield Server(endpoint=server.endpoint)
+def _is_rival(other: Object, server: Server) -> bool:
+    """Whether a ScheduledMachine that stays has a server's address and port in its spec, and another ``hostID``."""
+    theirs = server_named(other)
+    conflicts = theirs is not None and theirs.endpoint == server.endpoint and theirs.has_other_id(server)
+    return conflicts and not is_leaving(other.head)
 
 
 def _is_child(head: Head) -> bool:
