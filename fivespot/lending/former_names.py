@@ -44,10 +44,10 @@ def is_leaving(head: Head) -> bool:
     return head.deleting or (record is not None and bool(record.removed))
 
 
-def stopped_by_set(head: Head) -> bool:
-    """Whether a member was disabled or killed by its set."""
+def stops_by_set(head: Head) -> tuple[str, ...]:
+    """Return those of the fields ``enabled`` and ``killSwitch`` by which its set has stopped a member."""
     record = _set_record(head)
-    return record is not None and bool(record.stops)
+    return () if record is None else record.stops
 
 
 def set_was_deleted(head: Head) -> bool:

@@ -16,7 +16,7 @@ from fivespot.api import Reason, names
 from fivespot.contract.reclaim import read_reclaims
 from fivespot.lending.controls import CAUSES, Want
 from fivespot.lending.deadline import SLACK
-from fivespot.lending.former_names import is_leaving, stopped_by_set, unexpired_reclaims
+from fivespot.lending.former_names import is_leaving, stops_by_set, unexpired_reclaims
 from fivespot.lending.problems import Code
 from fivespot.runtime import Head
 from fivespot.views.explanation.judge import Evaluated
@@ -70,7 +70,8 @@ def _for_blocked_lending(evaluated: Evaluated, user: str) -> Iterator[Remedy]:
     snapshot = evaluated.snapshot
     if _deletion_awaits_reclaims(evaluated):
         listing = f"fivespot reclaim {snapshot.head.namespace}/{snapshot.head.name} --list"
-        yield Remedy("ListBookings", "to list the reclaims and bookings that keep this ScheduledMachine", listing)
+        advice = "to list the reclaims and bookings that keep this ScheduledMachine, and end one with --end=NAME"
+        yield Remedy("ListBookings", advice, listing)
     if snapshot.head.deleting:
         return
     if set_name := snapshot.head.labels.get(names.LABEL_SET):
@@ -81,8 +82,10 @@ def _for_blocked_lending(evaluated: Evaluated, user: str) -> Iterator[Remedy]:
             yield Remedy("ListBookings", advice, f"fivespot reclaim {namespace}/{snapshot.head.name} --list")
         elif waiting:
             yield Remedy("ExplainSet", "to see when its set lets it start", f"fivespot why {namespace}/sms/{set_name}")
-        if stopped_by_set(snapshot.head):
-            change = "turn the kill switch off" if evaluated.plan.want is Want.KILLED else "list and enable it"
+        stops, is_killed = stops_by_set(snapshot.head), evaluated.plan.want is Want.KILLED
+        # D4: a set does not turn off a kill switch that somebody has set on its member.
+        if stops and (not is_killed or "killSwitch" in stops):
+            change = "turn the kill switch off" if is_killed else "list and enable it"
             advice = f"to lend it again, {change} in the ScheduledMachineSet {set_name}"
             yield edit_spec("EditSet", advice, snapshot.head)
             return

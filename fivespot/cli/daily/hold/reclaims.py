@@ -180,7 +180,8 @@ async def end_reclaims(run: Annotator) -> list[Outcome]:
     async def write(obj: Object) -> Outcome:
         listed, emergency = list_reclaims(obj.head.annotations, run.now), read_emergency(obj.head.annotations)
         in_force = [each for each in listed if each.in_force(run.now)]
-        bookings_note = "; its bookings stay (--list shows them)" if len(listed) > len(in_force) else ""
+        has_bookings = len(listed) > len(in_force)
+        bookings_note = "; its bookings stay (--list shows them, and --end=NAME ends one)" if has_bookings else ""
         if emergency is not None and emergency.expired(run.now) and writer.owns(obj):
             emergency = None
         if not in_force and emergency is None:
