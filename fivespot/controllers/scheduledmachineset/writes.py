@@ -16,7 +16,7 @@ from fivespot.runtime.objects import merge_diff, replace
 from .decide import Action, Snapshot, Step, ends_kill_switch, host_for, record_of_deleted
 from .hosts import Host, SetSpec, digest, expand, may_set, without_stops
 from .member import Applied, Member
-from .membership import Membership, changes_server
+from .membership import Membership
 
 
 def creation(spec: SetSpec, step: Step) -> dict[str, Any]:
@@ -106,7 +106,7 @@ def _update(snapshot: Snapshot, member: Member) -> dict[str, Any]:
     change: dict[str, Any] = {"metadata": {"annotations": annotations}, "spec": {}}
     if before.revision != host.revision:
         annotations |= _replacing(before.annotations, host.annotations)
-        if member.server is not None and changes_server(host, member) and member.only_booked(snapshot.now):
+        if member.server is not None and member.server != host.server and member.only_booked(snapshot.now):
             # D9.2: nobody knows whether the new address is the same server, so the bookings cover both from now on.
             booked = booked_servers_after_move(member.obj.head.annotations, member.server, snapshot.now)
             annotations[names.ANNOTATION_BOOKED_SERVERS] = booked

@@ -7,6 +7,7 @@ import pytest
 
 from fivespot.api import names
 from fivespot.cli.setup.demo.sample import HOURS, STAND_INS, ZONE, embedded_spec
+from fivespot.controllers.scheduledmachineset import SETS
 from fivespot.lending.reset import clean_up_field
 from fivespot.testing.clusterapi import SIMULATED
 from support.page import shown
@@ -291,6 +292,57 @@ def test_a_reclaim_behind_a_shared_address_keeps_neither_another_server_nor_its_
     desk.delete()
     lab.until(1, "19:10")
     assert (desk.find(), addresses_in_use(lab)) == (None, [address(1)])
+
+
+def host(name, number):
+    return {"name": name, "hostID": name.upper(), "infrastructure": {"address": address(number)}}
+
+
+def set_of(lab, *hosts):
+    desk = lend(lab)
+    template = desk.get()["spec"]
+    desk.delete()
+    rack = lab.rig.of(SETS, "rack")
+    rack.add({"template": {"spec": template}, "hosts": list(hosts)})
+    lab.until(1, "13:00")
+    return rack
+
+
+@pytest.mark.contract("D9.2")
+def test_a_booking_covers_both_addresses_of_a_host_with_an_id(lab):
+    rack = set_of(lab, host("a", 1), host("b", 2))
+    lab.run("reclaim a --from 18:00 --for 18h")
+    rack.edit(hosts=[host("a", 2), host("b", 1)])
+    lab.until(1, "19:10")
+    assert addresses_in_use(lab) == []
+    lab.until(2, "19:10")
+    assert len(addresses_in_use(lab)) == 2
+
+
+def test_why_says_how_to_end_the_kill_switch_of_a_replaced_host(lab):
+    rack = set_of(lab, host("dead", 1))
+    dead = lab.rig.named("dead")
+    dead.edit(killSwitch=True)
+    rack.edit(hosts=[host("new", 1)])
+    lab.until(1, "19:10")
+    assert not is_lent(lab)
+    assert any(
+        "patch" in each["command"] and " dead " in each["command"] for each in lab.rig.json("why dead")["remedies"]
+    )
+    dead.edit(killSwitch=False)
+    lab.until(1, "19:15")
+    assert (dead.find(), is_lent(lab)) == (None, True)
+
+
+def test_a_card_does_not_promise_a_server_that_is_wanted_again_during_its_clean_up(lab):
+    slow = embedded_spec(STAND_INS.machine, {"address": address(1), "deleteAfterSeconds": 480})
+    lend(lab, infrastructureSpec=slow, nodeDrainTimeout="30m")
+    lab.until(1, "22:00")
+    lab.run("reclaim desk --now --for 2m")
+    lab.until(1, "22:04")
+    assert "wanted again" in lab.rig.do(shown(lab.rig.client, "default", "desk"))["standing"]["note"]
+    lab.until(1, "22:15")
+    assert standing(lab, "desk").startswith("Lent")
 
 
 def standing(lab, name):
