@@ -66,6 +66,12 @@ def test_a_replacement_whose_delay_has_passed_during_a_pause_is_not_delayed_agai
     kind_of(7800133)(7800133).play()
 
 
+@pytest.mark.long
+@pytest.mark.contract("B3.1")
+def test_a_pause_that_ends_during_a_run_creates_nothing_before_the_finalizer() -> None:
+    kind_of(45406216)(45406216).play()
+
+
 @pytest.mark.costly
 @pytest.mark.contract("B1.24")
 def test_a_machine_that_was_ready_while_no_manager_ran_gets_its_whole_timeout() -> None:

@@ -29,7 +29,7 @@ from .act.announcer import ANNOUNCER_KEYS, Announcer
 from .act.housekeeper import HOUSEKEEPING, Housekeeper
 from .act.launch_checks import LAUNCH_CHECK_KEYS, LaunchChecks
 from .decide.decision import decide
-from .decide.plan import DropFinalizer, Plan
+from .decide.plan import CreateChildren, DropFinalizer, Plan
 from .decide.protection import needs_finalizer
 from .decide.run import Ending, Run
 from .evaluation import evaluate
@@ -143,6 +143,8 @@ class MachineReconciler:
         if run.rounds:
             plan = replace(plan, events=(*run.decided[1].events, *plan.events))
         error = None if why is None else why.error or StaleReadError(why.why)
+        if error is None and self._creates_without_finalizer(obj, plan):
+            error = StaleReadError(f"{obj.key}: the pause ended during this run, which has not added the finalizer")
         return Run(
             obj=obj,
             record=record,
@@ -152,6 +154,11 @@ class MachineReconciler:
             plan=plan,
             error=error,
         )
+
+    def _creates_without_finalizer(self, obj: Object, plan: Plan) -> bool:
+        """B3.1: whether a plan creates children although a pause has postponed the finalizer."""
+        lacks_finalizer = names.FINALIZER not in obj.head.finalizers and not self._context.settings.dry_run
+        return lacks_finalizer and CreateChildren in map(type, plan.steps)
 
     def _observe(self, run: Run, stored: StoredStatus) -> Snapshot:
         return self._limits.constrain(run.record, self._snapshots.take(run.obj, run.record, stored, fresh=run.fresh))
