@@ -160,6 +160,7 @@ def finalizer_is_missing(patch: pytest.MonkeyPatch) -> None:
         return obj
 
     patch.setattr(reconciler, "ensure_finalizer", skip)
+    patch.setattr(reconciler.MachineReconciler, "_creates_without_finalizer", lambda *_: False)
 
 
 def finalizer_is_removed_first(patch: pytest.MonkeyPatch) -> None:
