@@ -173,25 +173,25 @@ class ServerView:
     :param servers: the servers that count instead of the spec's, if the Machine was made for another server.
     """
 
-    __slots__ = ("_binding", "_index", "_servers", "_suspects")
+    __slots__ = ("_binding", "_index", "_servers", "_with_addresses")
 
     def __init__(self, binding: ServerBinding, index: BindingIndex, servers: Sequence[Server] | None = None) -> None:
         self._binding = binding
         self._index = index
         self._servers = servers if servers is not None else () if binding.server is None else (binding.server,)
         # B15.8: of two ids at one address either may be wrong, so whatever is at its address may be this server.
-        self._suspects = self._servers if binding.shares_address else tuple(with_addresses(self._servers))
+        self._with_addresses = self._servers if binding.shares_address else tuple(with_addresses(self._servers))
 
     @property
     def siblings(self) -> list[ServerBinding]:
         """The other ScheduledMachines whose spec names the server, or its address."""
-        found = self._find(Role.ON, self._suspects)
+        found = self._find(Role.ON, self._with_addresses)
         return list({binding.key: binding for binding, server in found if server.same_as(binding.server)}.values())
 
     @property
     def occupant(self) -> ServerBinding | None:
         """A sibling whose Machine is on the server."""
-        found = self._find(Role.ON, self._suspects)
+        found = self._find(Role.ON, self._with_addresses)
         return next((binding for binding, server in found if server.same_as(binding.machine_server)), None)
 
     def unconfirmed_handbacks(self) -> Iterator[ReportedHandback]:
@@ -206,12 +206,12 @@ class ServerView:
     def sibling_controls(self, now: datetime) -> list[SiblingControls]:
         """Return the reclaims, bookings and other controls that count for the server, once for each sibling."""
         by_key: dict[Key, SiblingControls] = {}
-        on_server = list(self._find(Role.ON, self._suspects))
+        on_server = list(self._find(Role.ON, self._with_addresses))
         for binding, server in (*on_server, *self._predecessors(on_server)):
             by_key.setdefault(binding.key, SiblingControls(binding, server, binding.controls(now)))
-        for binding, server in self._find(Role.BOOKED, self._suspects):
+        for binding, server in self._find(Role.BOOKED, self._with_addresses):
             reclaims = binding.own.reclaims
-            bookings = tuple(each for each in reclaims if _is_among(binding.booked_server(each), self._suspects))
+            bookings = tuple(each for each in reclaims if _is_among(binding.booked_server(each), self._with_addresses))
             by_key.setdefault(binding.key, SiblingControls(binding, server, OwnControls(reclaims=bookings), moved=True))
         return list(by_key.values())
 
