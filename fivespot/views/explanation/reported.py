@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 from dataclasses import dataclass
 from datetime import datetime
-from typing import Any, NamedTuple
+from typing import Any, Final, NamedTuple
 
 from fivespot.api import Reason, names
 from fivespot.api.names import CapacityCondition
@@ -17,6 +17,7 @@ from fivespot.lending.problems import REMARKS, Code
 from fivespot.lending.status import HostNote
 from fivespot.runtime import ApiError, ConfigError, Object
 from fivespot.runtime.objects import rfc3339
+from fivespot.views.explanation.overruled_hosts import OverruledHosts, overruled_hosts
 from fivespot.views.explanation.pool_drains import Removal, removals_of
 from fivespot.views.explanation.verdict import Remedy, Settled
 from fivespot.views.facts import Claim, Fact
@@ -29,6 +30,9 @@ from fivespot.views.summaries import LendingSummary, ScheduleSummary, health_jso
 from fivespot.views.surroundings import LendingReader
 from fivespot.views.urgency import Urgency
 from fivespot.views.wording import count, natural, sentence, stable_word
+
+_NOTED_WAITS: Final = (Reason.WAITING_FOR_SERVER, Reason.SERVER_TAKEN_BACK)
+"""The reasons in a set's ``status.trouble`` that already say why a host does not follow its schedule."""
 
 
 class SharedCause(NamedTuple):
@@ -52,6 +56,7 @@ class ReportedExplanation:
     :param whose: by name, the owners and the address of each host that its owner may lack.
     :param next: the next change of a capacity.
     :param removals: the Machines that a capacity waits for.
+    :param overruled: the hosts of a set that do not follow their schedule, unless ``causes`` says the same.
     """
 
     subject: LendingSummary
@@ -64,6 +69,7 @@ class ReportedExplanation:
     schedule_warning: str = ""
     next: tuple[Fact, ...] = ()
     removals: tuple[Removal, ...] = ()
+    overruled: tuple[OverruledHosts, ...] = ()
 
     @property
     def settled(self) -> Settled:
@@ -108,6 +114,7 @@ class ReportedExplanation:
             ],
             "trouble": [note._asdict() for note in status.host_notes],
             "causes": [{"reason": each.reason, "message": each.message, "hosts": each.hosts} for each in self.causes],
+            "overruled": [each._asdict() for each in self.overruled],
             "remedies": [remedy.to_json() for remedy in self.remedies],
         }
 
@@ -129,8 +136,10 @@ async def explain_reported(reader: ClusterReader, subject: LendingSummary, now: 
     warning = state.summary.warning_for_machines if state.summary else ""
     warning = warning and f"{subject.schedule.label}: {warning}"
     coming = tuple(_next_change(subject, state.summary, now)) if subject.kind is CAPACITIES else ()
+    noted = {host for cause in causes if cause.reason in _NOTED_WAITS for host in cause.hosts}
+    overruled = tuple(overruled_hosts(member for member in members if member.name not in noted))
     return ReportedExplanation(
-        subject, now, state.word, tuple(causes), remedies, other_schedules, whose, warning, coming, removals
+        subject, now, state.word, tuple(causes), remedies, other_schedules, whose, warning, coming, removals, overruled
     )
 
 

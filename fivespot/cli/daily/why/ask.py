@@ -159,7 +159,8 @@ async def _within_rights(session: Session, answers: list[tuple[Object, Explanati
 def _essence(answer: Answer) -> object:
     """The parts of an answer whose change is news; the passing of time is not."""
     if isinstance(answer, ReportedExplanation):
-        return answer.headline, answer.schedule_state, answer.schedule_warning, answer.next, answer.removals
+        overruled = tuple((each.message, *each.hosts) for each in answer.overruled)
+        return answer.headline, answer.schedule_state, answer.schedule_warning, answer.next, answer.removals, overruled
     if isinstance(answer, ScheduleExplanation):
         return answer.headline, answer.overrides, tuple(machine.status.phase for machine in answer.machines or ())
     also = tuple(said.message for said in (*answer.schedule_warnings, *answer.also))

@@ -35,6 +35,9 @@ _LABEL: Final = 11
 _REMOVALS: Final = 3
 _OWNERS: Final = 5
 """Hosts of a set whose owners are listed."""
+_OVERRULED_LINES: Final = 16
+_OVERRULED_HOSTS: Final = 48
+"""A screenful of the hosts of a set that do not follow their schedule."""
 _NARROWEST: Final = 40
 _COLOURS: Final = {Settled.AS_WANTED: "green", Settled.NOT_AS_WANTED: "yellow", Settled.CANNOT_TELL: "red"}
 
@@ -145,6 +148,7 @@ def _of_reported(e: ReportedExplanation, page: _Page) -> Iterator[str]:
     removals = _at_most(_REMOVALS, [f"Machine {each.machine}: {each.message}" for each in e.removals])
     yield from _list(page, "Warning", [e.schedule_warning] if e.schedule_warning else [])
     yield from _list(page, "Hosts", [_hosts(cause, page) for cause in e.causes])
+    yield from _list(page, "Overruled", list(_overruled(e, page)))
     yield from _list(page, "Waits for", removals)
     yield from _list(page, "To tell", owners)
     yield from _wrapped(page, "Schedule", f"{e.subject.schedule.label}: {e.schedule_state}")
@@ -158,6 +162,18 @@ def _of_reported(e: ReportedExplanation, page: _Page) -> Iterator[str]:
         ]
         yield from _list(page, "Reported", said)
     yield from _remedies(page, "To do", e.remedies if page.details else e.remedies[:1])
+
+
+def _overruled(e: ReportedExplanation, page: _Page) -> Iterator[str]:
+    """Name a screenful of hosts with their causes, or all of them with ``--details``."""
+    left = sum(len(group.hosts) for group in e.overruled)
+    room = left if page.details else _OVERRULED_HOSTS
+    for reason, message, hosts in e.overruled[: None if page.details else _OVERRULED_LINES]:
+        if named := hosts[:room]:
+            yield f"{', '.join(named)}{f' ({reason})' * page.details}: {message}"
+        room, left = room - len(named), left - len(named)
+    if left:
+        yield f"and {left} more, which --details names"
 
 
 def _at_most(number: int, lines: list[str]) -> list[str]:

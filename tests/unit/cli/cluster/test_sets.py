@@ -1,5 +1,6 @@
 """A set in why, tree, doctor, report and on the board."""
 
+import re
 from contextlib import AsyncExitStack
 from dataclasses import replace
 
@@ -241,3 +242,25 @@ def test_every_view_says_whose_server_is_late_and_where_it_is(fleet, rig):
         assert "kubectl" not in said.partition("To do")[0]
     [repair] = [each["command"] for each in rig.json("why a")["remedies"] if each["code"] == "RepairChild"]
     assert repair in rig.named("a").condition("Stalled")["message"]
+
+
+def test_why_names_each_host_that_does_not_follow_the_schedule(fleet, rig):
+    create(rig, hosts("abcde"))
+    assert rig.json("why sms/lab")["overruled"] == []
+    rig.named("e").edit(enabled=False)
+    rig.run("reclaim a --for 72h --now --reason thesis")
+    rig.run("hold b c --for 1h")
+    rig.wait(120)
+    found = {each["reason"]: each["hosts"] for each in rig.json("why sms/lab")["overruled"]}
+    assert found == {"Reclaimed": ["a"], "Paused": ["b", "c"], "ScheduleDisabled": ["e"]}
+    assert re.search(r" a: reclaimed .*thesis", rig.run("why sms/lab").stdout)
+
+
+@pytest.mark.costly
+def test_why_names_a_screenful_of_such_hosts_and_all_of_them_on_request(fleet, rig):
+    shared = template()
+    shared["spec"]["enabled"] = False
+    create(rig, [{"name": f"desk-{number}"} for number in range(60)], template=shared)
+    named = [len(set(re.findall(r"desk-\s*\d+", rig.run(f"why sms/lab {flag}").stdout))) for flag in ("", "--details")]
+    assert named == [48, 60]
+    assert "and 12 more" in rig.run("why sms/lab").stdout
