@@ -159,9 +159,17 @@ class _Update:
 
     def _begin(self, previous: Period | None) -> None:
         inherits_removal = previous is not None and previous.gone is None
-        self._history.current = Period(self._now, inherits_removal=inherits_removal, leftover=not self._wanted)
+        wanted = self._opening_after(previous) if previous is not None and inherits_removal else self._now
+        self._history.current = Period(wanted, inherits_removal=inherits_removal, leftover=not self._wanted)
         if self._wanted:
-            self._history.count(Totals(activations=1), self._now)
+            self._history.count(Totals(activations=1), self._now, month_of(wanted))
+
+    def _opening_after(self, superseded: Period) -> datetime:
+        """Return when the present window opened. A removal that hangs is superseded only once the start is late."""
+        windows = read_windows(self._history.windows)
+        opened = None if windows is None or superseded.late_handback else windows.offered_since
+        is_next_window = opened is not None and (superseded.unwanted or self._now) < opened <= self._now
+        return opened if opened is not None and is_next_window else self._now
 
     def _note_readiness(self, period: Period) -> None:
         facts = self._facts

@@ -20,7 +20,7 @@ from fivespot.history.record import Period, read_history
 from fivespot.history.windows import read_windows
 from fivespot.lending.controls import Want
 from fivespot.lending.problems import Code, Problem, problems_of
-from fivespot.lending.status import Status
+from fivespot.lending.status import Status, read_instant, value_at
 from fivespot.runtime import Condition
 from fivespot.runtime.objects import rfc3339
 
@@ -125,11 +125,10 @@ def _count_ended_window(snapshot: Snapshot, plan: Plan, stored: MissedWindows) -
         cause = _why_brief(period, status, problems)
     elif _start_has_failed(snapshot, status, problems):
         what = "it did not join"
-        problem = problems.get(Code.FAILED) or problems.get(Code.HELD)
-        cause = problem.message if problem else status.message
+        cause = _why_not_joined(period, status, problems)
     else:
         return stored
-    missed = f"{what} in the window from {rfc3339(period.wanted)}"
+    missed = f"{what} in the window from {rfc3339(_opening(status) or period.wanted)}"
     if (obstacle := problems.get(Code.NOT_LAUNCHABLE)) is not None:
         # That fault is reported by itself, and says nothing about the server.
         unlaunchable = _condition(Reason.NOT_LAUNCHABLE, missed, obstacle.message)
@@ -143,11 +142,31 @@ def _condition(reason: Reason, missed: str, cause: str) -> Condition:
     return Condition(ConditionType.START_MISSED, "True", reason, f"{missed}: {cause}")
 
 
+def _opening(status: Status) -> datetime | None:
+    """Return when the schedule opened. A period begins later than that after a reclaim or a slow removal."""
+    return read_instant(value_at(status.raw, "spotSchedule", "lastTransitionTime")) if status.in_schedule else None
+
+
+def _unreachability(status: Status) -> str:
+    if status.host is None or (since := status.host.silent_since) is None:
+        return ""
+    return f"the server has been unreachable since {rfc3339(since)}, as one that sleeps, is off or is cut off"
+
+
+def _why_not_joined(period: Period, status: Status, problems: Mapping[Code, Problem]) -> str:
+    if unreachable := _unreachability(status):
+        # That is also why the removal of its last Machine hangs.
+        return unreachable
+    problem = problems.get(Code.FAILED) or problems.get(Code.HELD)
+    cause = problem.message if problem else status.message
+    return f"its last Machine was still being removed: {cause}" if period.inherits_removal else cause
+
+
 def _why_brief(period: Period, status: Status, problems: Mapping[Code, Problem]) -> str:
     if status.ready:
         return "its node was not ready for most of the time" if period.interrupted else "it joined late"
-    if status.host is not None and (since := status.host.silent_since) is not None:
-        return f"the server has been unreachable since {rfc3339(since)}, as one that sleeps, is off or is cut off"
+    if unreachable := _unreachability(status):
+        return unreachable
     failure = problems.get(Code.FAILED)
     return failure.message if failure else status.message
 
