@@ -98,12 +98,16 @@ class OutOfDateReason(StrEnum):
 
 
 class Announced(NamedTuple):
-    """Whether a schedule is active, with its last and its next change."""
+    """Whether a schedule is active, with its last and its next change.
+
+    :param because: ends the message about an overdue change, if another schedule is at fault.
+    """
 
     name: str
     active: bool
     since: datetime | None
     next: datetime | None
+    because: str = ""
 
 
 class Awaited(NamedTuple):
@@ -139,7 +143,8 @@ class Awaited(NamedTuple):
             (to_change, OutOfDateReason.SCHEDULE, f"schedule {name} has not changed as announced for"),
         ):
             if due is not None and due < limit:
-                return Problem(Code.OUT_OF_DATE, reason, f"{text} {rfc3339(due)}", due)
+                because = schedule.because if schedule and reason is OutOfDateReason.SCHEDULE else ""
+                return Problem(Code.OUT_OF_DATE, reason, f"{text} {rfc3339(due)}{because}", due)
         return None
 
 

@@ -3,9 +3,10 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
-from dataclasses import dataclass, field
+from contextlib import suppress
+from dataclasses import dataclass, field, replace
 from datetime import datetime
-from typing import NamedTuple, Protocol
+from typing import Final, NamedTuple, Protocol
 
 from fivespot.api import names
 from fivespot.lending.kinds import OPTIONAL, LendableKind, ScheduleId
@@ -14,7 +15,11 @@ from fivespot.runtime.client.discovery import GroupServed
 from fivespot.runtime.errors import KindNotServedError
 from fivespot.views.concurrency import map_concurrently
 from fivespot.views.leaders import Leaders
+from fivespot.views.schedule_faults import fault_below
 from fivespot.views.summaries import ScheduleSummary, summarize_schedule
+
+_MAX_SOURCES: Final = 128
+"""The schedules below one that are read in search of a fault."""
 
 
 class ServedKind(Protocol):
@@ -108,15 +113,35 @@ class ScheduleState(NamedTuple):
         return self.summary is not None and self.summary.active is None
 
 
-async def schedule_state(reader: ClusterReader, schedule: ScheduleId) -> ScheduleState:
+async def schedule_state(reader: ClusterReader, schedule: ScheduleId, now: datetime) -> ScheduleState:
     try:
         obj = await find_schedule(reader, schedule)
     except ApiError:
         return ScheduleState("not readable")
     if obj is None:
         return ScheduleState("not found")
-    summary = summarize_schedule(schedule.kind, obj)
+    summary = await with_fault_below(reader, summarize_schedule(schedule.kind, obj), now)
     return ScheduleState(summary.state, summary)
+
+
+async def with_fault_below(reader: ClusterReader, top: ScheduleSummary, now: datetime) -> ScheduleSummary:
+    """Read the schedules that one builds on, as far as the user may, and add the lowest that is at fault."""
+
+    async def read(source: ScheduleId) -> ScheduleSummary | None:
+        with suppress(ApiError):
+            if (obj := await find_schedule(reader, source)) is not None:
+                return summarize_schedule(source.kind, obj)
+        return None
+
+    found: dict[ScheduleId, ScheduleSummary] = {}
+    asked, level = {top.id}, [top]
+    while level:
+        sources = dict.fromkeys(source for each in level for source in each.sources if source not in asked)
+        wanted = list(sources)[: _MAX_SOURCES + 1 - len(asked)]
+        asked.update(wanted)
+        level = list(filter(None, await map_concurrently(read, wanted)))
+        found |= {each.id: each for each in level}
+    return replace(top, fault_below=fault_below(top, found, now)) if found else top
 
 
 async def sources_of(reader: ClusterReader, kind: str, obj: Object) -> list[ScheduleId]:

@@ -28,7 +28,7 @@ from fivespot.lending.set_counts import describe_changes
 from fivespot.lending.status import Status, items_at, mapping_at, read_instant, text_at, value_at
 from fivespot.runtime import Key, Object
 from fivespot.runtime.objects import group_of, rfc3339
-from fivespot.views.blockers import Surroundings, health_at, stale_schedule
+from fivespot.views.blockers import FaultBelow, Surroundings, health_at, stale_schedule
 from fivespot.views.facts import Claim, Fact
 from fivespot.views.orders import Orders, last_edit, read_orders
 from fivespot.views.plain_words import plain
@@ -64,6 +64,7 @@ class ScheduleSummary:
     :param edited: when it was last written, apart from its status, if that is known.
     :param override_decides_next: its next change is the start or the end of an override, which may be at any time.
     :param override_begins: the start of the first pending override, of which ``message`` knows nothing.
+    :param fault_below: known only once its sources have been read.
     """
 
     id: ScheduleId
@@ -81,6 +82,16 @@ class ScheduleSummary:
     edited: datetime | None = None
     override_decides_next: bool = False
     override_begins: datetime | None = None
+    fault_below: FaultBelow | None = None
+
+    @property
+    def cause(self) -> FaultBelow | None:
+        """The schedule below it that is to blame for its problem."""
+        return self.fault_below if self.fault_below is not None and self.fault_below.is_cause else None
+
+    @property
+    def _because(self) -> str:
+        return "" if self.cause is None else f", because {self.cause.message}"
 
     @property
     def state(self) -> str:
@@ -88,11 +99,13 @@ class ScheduleSummary:
 
     @property
     def announced(self) -> Announced | None:
-        return None if self.active is None else Announced(self.id.name, self.active, self.since, self.next)
+        return (
+            None if self.active is None else Announced(self.id.name, self.active, self.since, self.next, self._because)
+        )
 
     def staleness(self, now: datetime) -> Problem | None:
         """Return the problem of its machines if its controller is overdue with a report."""
-        return stale_schedule(self.id.name, self.next, self.edited if self.outdated else None, now)
+        return stale_schedule(self.id.name, self.next, self.edited if self.outdated else None, now, self._because)
 
     def detail(self, now: datetime) -> str:
         """What a list says of it: its problem, else its warning, and its message."""
@@ -115,7 +128,8 @@ class ScheduleSummary:
         if self.active is None:
             return f"gives no verdict ({self.reason or 'not Ready'})" + (f": {self.message}" if self.message else "")
         if self.next is not None and self.next < now - REPORT_TIMEOUT:
-            return f"was to change at {rfc3339(self.next)} and has not: its controller does not run, or fails"
+            cause = self._because or ": its controller does not run, or fails"
+            return f"was to change at {rfc3339(self.next)} and has not{cause}"
         return "was edited, and its controller has not reported on the new spec" if self.outdated else ""
 
 

@@ -37,6 +37,7 @@ def surroundings_of(
     return Surroundings(
         schedule=schedule.announced if schedule is not None else None,
         stale_schedule=schedule.staleness(now) if schedule is not None else None,
+        fault_below=schedule.fault_below if schedule is not None else None,
         leaders=leaders,
         duplicate=siblings.duplicates.of(key),
         shared=siblings.duplicates.is_shared(key),
@@ -67,7 +68,9 @@ class LendingReader:
 
     async def around(self, lending: LendingSummary) -> Surroundings:
         if lending.schedule not in self._schedules:
-            self._schedules[lending.schedule] = (await schedule_state(self._reader, lending.schedule)).summary
+            self._schedules[lending.schedule] = (
+                await schedule_state(self._reader, lending.schedule, self._now)
+            ).summary
         if _may_depend_on_siblings(lending):
             await self._list(lending.key.namespace)
         schedule = self._schedules[lending.schedule]

@@ -16,7 +16,14 @@ from fivespot.lending.status import text_at, value_at
 from fivespot.runtime import ApiError, ForbiddenError, GroupKind, Key, Object, Resource
 from fivespot.runtime.objects import group_of
 from fivespot.views.plain_words import plain_but_for_errors
-from fivespot.views.reader import ClusterReader, find_schedule, list_schedules, optional_lendings, set_of
+from fivespot.views.reader import (
+    ClusterReader,
+    find_schedule,
+    list_schedules,
+    optional_lendings,
+    set_of,
+    with_fault_below,
+)
 from fivespot.views.summaries import (
     LendingSummary,
     health_json,
@@ -119,7 +126,7 @@ async def _schedule(reader: ClusterReader, schedule: ScheduleId, now: datetime) 
         return _unreadable(schedule.kind, schedule.key, error)
     if obj is None:
         return Branch(schedule.kind, *schedule.key, "not found")
-    summary = summarize_schedule(schedule.kind, obj)
+    summary = await with_fault_below(reader, summarize_schedule(schedule.kind, obj), now)
     return Branch(schedule.kind, *schedule.key, summary.state, not summary.problem(now), summary.detail(now))
 
 

@@ -20,7 +20,7 @@ from fivespot.views.blockers import Blocker, blocker_of
 from fivespot.views.leaders import CLUSTER_API_LEASE, NO_LAPSE, Leaders
 from fivespot.views.orders import last_edit
 from fivespot.views.plain_words import plain
-from fivespot.views.reader import ClusterReader, list_schedules, optional_lendings
+from fivespot.views.reader import ClusterReader, list_schedules, optional_lendings, with_fault_below
 from fivespot.views.shown_problems import problem_line
 from fivespot.views.summaries import LendingSummary, summarize, summarize_schedule
 from fivespot.views.surroundings import LendingReader
@@ -98,16 +98,22 @@ async def check_providers(scope: Scope, result: CheckResult) -> None:
         result.unreadable(error)
     for schedule, obj in listed.objects.items():
         summary = summarize_schedule(schedule.kind, obj)
+        if summary.problem(now):
+            summary = await with_fault_below(scope.session, summary, now)
         kind, problem = schedule.kind, summary.problem(now)
         if (summary.outdated or not summary.reported) and _just_edited(obj, now):
             continue
-        if summary.reported and summary.active is None:
+        if summary.active is not None and (below := summary.cause) is not None:
+            # The schedule at fault has a finding of its own, unless it is in another namespace.
+            if below.schedule not in listed.objects:
+                result.error("ProviderSilent", f"{schedule} {problem}", _EXPLAIN, f"fivespot why {below.schedule}")
+        elif summary.reported and summary.active is None:
             advice = "Its machines keep the last verdict meanwhile. For what to do:"
             result.error(
                 "ScheduleNotReady",
                 f"{schedule} {problem}",
                 advice,
-                f"fivespot why {schedule}",
+                f"fivespot why {schedule if summary.cause is None else summary.cause.schedule}",
                 cause=Cause((kind, problem), schedule),
             )
         elif problem:

@@ -196,7 +196,7 @@ def explain(evaluated: Evaluated, user: str = "") -> Explanation:
         gone_by=evaluated.status.handback_deadline,
         kept_by_sibling=_sibling_should_have_left(evaluated),
         whose=owned,
-        schedule_warnings=tuple(_schedule_warnings(evaluated)),
+        schedule_warnings=(*_fault_below(evaluated, health), *_schedule_warnings(evaluated)),
     )
 
 
@@ -374,6 +374,15 @@ def _differing_report(evaluated: Evaluated, ready: Statement, settled: Settled) 
     return Statement(
         clean(snapshot.stored.phase, 64), before.status, before.reason, stored.message or before.message, before.since
     )
+
+
+def _fault_below(evaluated: Evaluated, health: Health) -> Iterator[Statement]:
+    """Yield the warning of a schedule that fails below the machine's own, unless a problem already tells of it."""
+    below = evaluated.around.fault_below
+    if below is None or (below.is_cause and any(map(health.problem, (Code.OUT_OF_DATE, Code.NO_VERDICT)))):
+        return
+    message = f"{evaluated.snapshot.spec.schedule} depends on a schedule that fails: {below.message}"
+    yield Statement("SourceFailing", "True", "SourceFailing", clean(message, _TEXT))
 
 
 def _schedule_warnings(evaluated: Evaluated) -> Iterator[Statement]:

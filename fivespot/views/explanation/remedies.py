@@ -41,6 +41,7 @@ from fivespot.views.explanation.blocker_remedies import SEE_MANAGER, blocker_rem
 from fivespot.views.explanation.control_remedies import control_remedies
 from fivespot.views.explanation.judge import Evaluated
 from fivespot.views.explanation.live import Unread
+from fivespot.views.explanation.schedule_remedies import remedy_below
 from fivespot.views.explanation.verdict import CLUSTERS, MACHINES, Remedy, edit_spec, solving
 from fivespot.views.shown_problems import changed_host_id
 from fivespot.views.whereabouts import Whereabouts, whereabouts
@@ -125,6 +126,10 @@ def _for_failing_schedule(evaluated: Evaluated) -> Iterator[Remedy]:
     resource = _resource(evaluated, GroupKind(names.PROVIDER_GROUP, kind))
     show = f"kubectl -n {namespace} describe {resource} {name}"
     see_manager = [Remedy("CheckManager", "see whether the manager runs", SEE_MANAGER)] if kind in SHIPPED else []
+    if (below := evaluated.around.fault_below) is not None:
+        yield remedy_below(below)
+        if below.is_cause:
+            return
     if isinstance(resolution, Unresolved):
         defined = GroupKind(names.PROVIDER_GROUP, kind) in evaluated.plurals
         reason = resolution.reason

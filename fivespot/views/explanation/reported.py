@@ -19,6 +19,7 @@ from fivespot.runtime import ApiError, ConfigError, Object
 from fivespot.runtime.objects import rfc3339
 from fivespot.views.explanation.overruled_hosts import OverruledHosts, overruled_hosts
 from fivespot.views.explanation.pool_drains import Removal, removals_of
+from fivespot.views.explanation.schedule_remedies import remedy_below
 from fivespot.views.explanation.verdict import Remedy, Settled
 from fivespot.views.facts import Claim, Fact
 from fivespot.views.leaders import NO_LAPSE
@@ -121,7 +122,7 @@ class ReportedExplanation:
 
 async def explain_reported(reader: ClusterReader, subject: LendingSummary, now: datetime) -> ReportedExplanation:
     """Read the object's schedule and members, and explain the object."""
-    state = await schedule_state(reader, subject.schedule)
+    state = await schedule_state(reader, subject.schedule, now)
     machines = await _machines_beside(reader, subject) if subject.kind.children is Children.MEMBERS else []
     lendings = LendingReader(reader, now, await reader.leaders(now) if machines else NO_LAPSE, machines)
     members = [await lendings.complete(summarize_machine(obj)) for obj in machines if set_of(obj) == subject.key]
@@ -135,6 +136,8 @@ async def explain_reported(reader: ClusterReader, subject: LendingSummary, now: 
     whose = {member.name: member.whose for member in concerned if member.whose}
     warning = state.summary.warning_for_machines if state.summary else ""
     warning = warning and f"{subject.schedule.label}: {warning}"
+    if (below := state.summary and state.summary.fault_below) and not subject.health.problem(Code.OUT_OF_DATE):
+        warning = "; ".join(filter(None, (below.message, warning)))
     coming = tuple(_next_change(subject, state.summary, now)) if subject.kind is CAPACITIES else ()
     noted = {host for cause in causes if cause.reason in _NOTED_WAITS for host in cause.hosts}
     overruled = tuple(overruled_hosts(member for member in members if member.name not in noted))
@@ -187,7 +190,9 @@ def _remedies(subject: LendingSummary, schedule: ScheduleState, causes: list[Sha
         yield Remedy(
             "CheckManager", "see whether the fleet Deployment runs and serves the namespace", "fivespot doctor"
         )
-    if schedule.undecided or schedule_is_overdue:
+    if (below := schedule.summary and schedule.summary.fault_below) and below.is_cause:
+        yield remedy_below(below)
+    elif schedule.undecided or schedule_is_overdue:
         advice = f"see why the schedule {'has not changed' if schedule_is_overdue else 'gives no verdict'}"
         yield Remedy("ExplainSchedule", advice, f"fivespot why {subject.schedule}")
     if target is not None and health.first_problem is not None:
@@ -198,6 +203,8 @@ def _remedies(subject: LendingSummary, schedule: ScheduleState, causes: list[Sha
         yield Remedy("ExplainMachine", f"see what to do about {host}", f"fivespot why {namespace}/{host}")
     if subject.kind.children is Children.MEMBERS and not is_fine:
         yield Remedy("ExplainMembers", "see all hosts", f"fivespot why -n {namespace} -l {names.LABEL_SET}={name}")
+    if below and not below.is_cause:
+        yield remedy_below(below)
 
 
 def _hosts_by_own_schedule(subject: LendingSummary, members: list[LendingSummary]) -> dict[str, list[str]]:

@@ -12,8 +12,9 @@ from fivespot.lending.kinds import MACHINES, ScheduleId
 from fivespot.lending.status import items_at, text_at, value_at
 from fivespot.runtime import ApiError, ConfigError, Object, Resource
 from fivespot.runtime.objects import rfc3339
+from fivespot.views.explanation.schedule_remedies import remedy_below
 from fivespot.views.explanation.verdict import Remedy, Settled, edit_remedy
-from fivespot.views.reader import ClusterReader, optional_lendings, schedule_state, sources_of
+from fivespot.views.reader import ClusterReader, optional_lendings, schedule_state, sources_of, with_fault_below
 from fivespot.views.summaries import LendingSummary, ScheduleSummary, summarize, summarize_machine, summarize_schedule
 from fivespot.views.surroundings import LendingReader
 from fivespot.views.wording import sentence, stable_word, verdict_phrase
@@ -49,6 +50,13 @@ class ScheduleExplanation:
         until = f" until {rfc3339(schedule.next)}" if schedule.next else ", and announces no change"
         return f"{schedule.id} {verdict_phrase(schedule.active, schedule.reason)}{until}."
 
+    @property
+    def warnings(self) -> list[str]:
+        """Those of its status, and the fault of a schedule below it unless the headline has that."""
+        below = self.schedule.fault_below
+        fault = below.message if below is not None and not below.is_cause else ""
+        return list(filter(None, (fault, self.schedule.warnings)))
+
     def to_json(self) -> dict[str, Any]:
         """Convert the explanation to plain values. Later versions may add fields and do not rename any."""
         schedule = self.schedule
@@ -62,7 +70,7 @@ class ScheduleExplanation:
             "message": schedule.message,
             "since": schedule.since and rfc3339(schedule.since),
             "nextTransition": schedule.next and rfc3339(schedule.next),
-            "warnings": schedule.warnings,
+            "warnings": "; ".join(self.warnings),
             "overrides": list(self.overrides),
             "sources": [
                 {"schedule": str(source), "state": stable_word(state)} for source, state in self.sources.items()
@@ -77,8 +85,8 @@ async def explain_schedule(
     reader: ClusterReader, resource: Resource, obj: Object, now: datetime
 ) -> ScheduleExplanation:
     """Read what surrounds a schedule, and explain it."""
-    schedule = summarize_schedule(resource.kind, obj)
-    sources = {each: await schedule_state(reader, each) for each in await sources_of(reader, resource.kind, obj)}
+    schedule = await with_fault_below(reader, summarize_schedule(resource.kind, obj), now)
+    sources = {each: await schedule_state(reader, each, now) for each in await sources_of(reader, resource.kind, obj)}
     listed: list[Object] | None = None
     with suppress(ApiError, ConfigError):
         listed = await reader.machines(obj.head.namespace)
@@ -95,7 +103,9 @@ async def explain_schedule(
         for source, state in sources.items()
         if state.undecided
     ]
-    if schedule.problem(now):
+    if schedule.fault_below is not None:
+        remedies = list(dict.fromkeys([remedy_below(schedule.fault_below), *remedies]))
+    if schedule.problem(now) and schedule.cause is None:
         remedies.append(_remedy(resource, schedule))
     if behind := next((machine for machine in machines or () if not machine.health.as_wanted), None):
         problem = f"see why {behind.key.name} is not in the desired state"

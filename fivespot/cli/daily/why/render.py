@@ -135,7 +135,7 @@ def _of_schedule(e: ScheduleExplanation, page: _Page) -> Iterator[str]:
         yield from _wrapped(page, "Verdict", f"{schedule.state}{reason}{since}")
     yield from _list(page, "Overrides", e.overrides)
     yield from _list(page, "Refers to", [f"{source}: {state}" for source, state in e.sources.items()])
-    yield from _list(page, "Warnings", [schedule.warnings] if schedule.warnings else [])
+    yield from _list(page, "Warnings", e.warnings)
     places = Counter(machine.state_word for machine in e.machines or ())
     machines = ", ".join(f"{number} {place}" for place, number in places.most_common()) or "none refers to it"
     yield from _wrapped(page, "Machines", machines if e.machines is not None else "cannot be listed")
