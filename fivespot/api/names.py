@@ -233,6 +233,7 @@ class Reason(StrEnum):
     SERVER_SHARED = "ServerShared"
     SERVER_NOT_BLOCKED = "ServerNotBlocked"
     ADDRESS_SHARED = "AddressShared"
+    USER_DATA_TOO_LARGE = "UserDataTooLarge"
     MACHINE_LEFT_BEHIND = "MachineLeftBehind"
     KEPT_FOR_RECLAIM = "KeptForReclaim"
     WAITING_FOR_BOOKING = "WaitingForBooking"

@@ -188,6 +188,7 @@ reasons:
   KeptForReclaim: The object is deleted, and stays while its reclaims or bookings protect a server that another ScheduledMachine refers to, or may be about to.
   WaitingForBooking: A host is not lent until its bookings have ended, because they belong to a ScheduledMachine that has other owners or another Cluster, or is being deleted.
   AddressShared: Another ScheduledMachine has the same address and port, and a different hostID, so no machine is created.
+  UserDataTooLarge: The files and commands of the bootstrap data, with those of the guard, exceed what the cloud accepts as user data.
   ServerNotBlocked: A reclaim or kill switch from before 0.4.0 does not keep another ScheduledMachine for the same server down.
   MachineLeftBehind: The object is deleted without its Machine, which it did not control.
   MemberKept: A member would be deleted or moved to another server, and is kept because somebody disabled, killed, held, reclaimed or booked it.

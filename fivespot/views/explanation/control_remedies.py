@@ -16,7 +16,7 @@ from fivespot.api import Reason, names
 from fivespot.contract.reclaim import read_reclaims
 from fivespot.lending.controls import CAUSES, Want
 from fivespot.lending.deadline import SLACK
-from fivespot.lending.former_names import is_leaving, stops_by_set, unexpired_reclaims
+from fivespot.lending.former_names import is_leaving, set_was_deleted, stops_by_set, unexpired_reclaims
 from fivespot.lending.problems import Code
 from fivespot.runtime import Head
 from fivespot.views.explanation.judge import Evaluated
@@ -57,6 +57,11 @@ def _end_of_take_back(head: Head) -> Remedy:
     return Remedy("ReopenSchedule", advice, f"fivespot tree -n {head.namespace}")
 
 
+def _new_set(head: Head) -> Remedy:
+    advice = "its set was deleted; to lend it again, wait until that set is gone, and apply one that lists its host"
+    return Remedy("CreateSet", advice, f"kubectl -n {head.namespace} apply -f FILE")
+
+
 def _deletion_awaits_reclaims(evaluated: Evaluated) -> bool:
     """Whether the ScheduledMachine was deleted, or removed by its set, and stays for its reclaims and bookings."""
     snapshot = evaluated.snapshot
@@ -87,7 +92,11 @@ def _for_blocked_lending(evaluated: Evaluated, user: str) -> Iterator[Remedy]:
         if stops and (not is_killed or "killSwitch" in stops):
             change = "turn the kill switch off" if is_killed else "list and enable it"
             advice = f"to lend it again, {change} in the ScheduledMachineSet {set_name}"
-            yield edit_spec("EditSet", advice, snapshot.head)
+            yield (
+                _new_set(snapshot.head)
+                if set_was_deleted(snapshot.head)
+                else edit_spec("EditSet", advice, snapshot.head)
+            )
             return
     if evaluated.plan.want is Want.TAKEN_BACK and (other := evaluated.reported.taken_back_by):
         advice = f"to see how to end that on {other}"

@@ -35,7 +35,7 @@ from fivespot.views.explanation.judge import Evaluated
 from fivespot.views.explanation.live import Unread
 from fivespot.views.explanation.opening import Opening, if_past, opening
 from fivespot.views.explanation.remedies import remedies
-from fivespot.views.explanation.verdict import Remedy, Settled
+from fivespot.views.explanation.verdict import Remedy, Settled, followable
 from fivespot.views.facts import Fact
 from fivespot.views.schedule_warnings import warnings_for_machines
 from fivespot.views.shown_problems import server_to_check, with_changed_host_id
@@ -166,7 +166,7 @@ def explain(evaluated: Evaluated, user: str = "") -> Explanation:
     counted_as = (evaluated.reported, evaluated.reported_health) if evaluated.unattended else (evaluated.shown, health)
     word = state_word(*counted_as, evaluated.orders, snapshot.now)
     facts = circumstances(evaluated, f"{name} ({owned})" if owned else name, word, blocker, unknown)
-    advice = remedies(evaluated, health, blocker, user)
+    advice = followable(remedies(evaluated, health, blocker, user), snapshot.head)
     machine = snapshot.machine
     return Explanation(
         machine=name,

@@ -53,6 +53,13 @@ _SURVIVES_FLUX: Final = " --field-manager=emergency"
 """Flux removes every field that kubectl has set under its own name."""
 _APPLY: Final = "kubectl apply --server-side -f -"
 _SERVICE_ACCOUNT: Final = f"system:serviceaccount:{names.SYSTEM_NAMESPACE}:5spot-controller"
+_FAULTS_OF_SPEC: Final = (
+    Reason.VERSION_INVALID,
+    Reason.UNKNOWN_FIELDS,
+    Reason.NO_CLEAN_UP,
+    Reason.ADDRESS_SHARED,
+    Reason.USER_DATA_TOO_LARGE,
+)
 
 
 def remedies(evaluated: Evaluated, health: Health, blocker: Blocker | None, user: str = "") -> Iterator[Remedy]:
@@ -283,7 +290,7 @@ def _for_unlaunchable_machine(evaluated: Evaluated) -> Iterator[Remedy]:
     head, launch = evaluated.snapshot.head, evaluated.status.condition(ConditionType.LAUNCHABLE)
     if not launch.is_false or head.deleting:
         return
-    if launch.reason in (Reason.VERSION_INVALID, Reason.UNKNOWN_FIELDS, Reason.NO_CLEAN_UP, Reason.ADDRESS_SHARED):
+    if launch.reason in _FAULTS_OF_SPEC:
         yield edit_spec("EditSpec", "correct its spec", head)
     elif launch.reason == Reason.CLUSTER_NOT_READY:
         yield Remedy(

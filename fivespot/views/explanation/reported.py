@@ -7,16 +7,16 @@ from dataclasses import dataclass
 from datetime import datetime
 from typing import Any, Final, NamedTuple
 
-from fivespot.api import Reason, names
-from fivespot.api.names import CapacityCondition
+from fivespot.api import Phase, Reason, names
+from fivespot.api.names import CapacityCondition, CapacityReason
 from fivespot.contract.late import HANDBACK_OVERDUE
 from fivespot.lending.causes import CauseKeys, grouped
 from fivespot.lending.health import OUTRANK_SCHEDULE, OutOfDateReason
 from fivespot.lending.kinds import CAPACITIES, Children
 from fivespot.lending.problems import REMARKS, Code
-from fivespot.lending.status import HostNote
+from fivespot.lending.status import HostNote, text_at
 from fivespot.runtime import ApiError, ConfigError, Object
-from fivespot.runtime.objects import rfc3339
+from fivespot.runtime.objects import group_of, rfc3339
 from fivespot.views.explanation.overruled_hosts import OverruledHosts, overruled_hosts
 from fivespot.views.explanation.pool_drains import Removal, removals_of
 from fivespot.views.explanation.schedule_remedies import remedy_below
@@ -88,7 +88,8 @@ class ReportedExplanation:
             return f"{subject.path} is {subject.place}. {sentence(subject.headline)}"
         problems = (sentence(problem_line(each)) for each in subject.own_problems())
         hosts = count(len(subject.member_words), "host")
-        return " ".join([f"{subject.path} has {hosts}: {counted(subject.member_words)}.", *problems])
+        deleted = "is being deleted, and still " * (subject.status.phase == Phase.SHUTTING_DOWN)
+        return " ".join([f"{subject.path} {deleted}has {hosts}: {counted(subject.member_words)}.", *problems])
 
     def to_json(self) -> dict[str, Any]:
         """Convert the explanation to plain values. Later versions may add fields and do not rename any."""
@@ -181,7 +182,7 @@ def _drain_remedies(capacity: LendingSummary, removals: tuple[Removal, ...]) -> 
 
 
 def _remedies(subject: LendingSummary, schedule: ScheduleState, causes: list[SharedCause]) -> Iterator[Remedy]:
-    health, target, (namespace, name) = subject.health, subject.status.target, subject.key
+    health, (namespace, name) = subject.health, subject.key
     missed = health.problem(Code.OUT_OF_DATE)
     schedule_is_overdue = missed is not None and missed.reason == OutOfDateReason.SCHEDULE
     is_ignored = not health.current or (missed is not None and not schedule_is_overdue)
@@ -195,9 +196,8 @@ def _remedies(subject: LendingSummary, schedule: ScheduleState, causes: list[Sha
     elif schedule.undecided or schedule_is_overdue:
         advice = f"see why the schedule {'has not changed' if schedule_is_overdue else 'gives no verdict'}"
         yield Remedy("ExplainSchedule", advice, f"fivespot why {subject.schedule}")
-    if target is not None and health.first_problem is not None:
-        command = f"kubectl -n {namespace} describe {target.kind.lower()}/{target.name}"
-        yield Remedy("DescribeTarget", "look at the target", command)
+    if health.first_problem is not None:
+        yield from _target_remedies(subject)
     if causes and causes[0].reason != Reason.MEMBER_REFUSED:
         host = causes[0].hosts[0]
         yield Remedy("ExplainMachine", f"see what to do about {host}", f"fivespot why {namespace}/{host}")
@@ -205,6 +205,22 @@ def _remedies(subject: LendingSummary, schedule: ScheduleState, causes: list[Sha
         yield Remedy("ExplainMembers", "see all hosts", f"fivespot why -n {namespace} -l {names.LABEL_SET}={name}")
     if below and not below.is_cause:
         yield remedy_below(below)
+
+
+def _target_remedies(capacity: LendingSummary) -> Iterator[Remedy]:
+    """Yield the way to a capacity's target. Status still refers to a target that has been deleted."""
+    status, namespace = capacity.status, capacity.key.namespace
+    reason = status.condition(CapacityCondition.TARGET_RESOLVED).reason
+    kind, group = text_at(status.raw, "targetRef", "kind"), group_of(text_at(status.raw, "targetRef", "apiVersion"))
+    if reason == CapacityReason.TARGET_CRD_NOT_INSTALLED:
+        advice = "install the kind of its target; to see which kinds there are"
+        yield Remedy("ListKinds", advice, "kubectl api-resources" + f" --api-group={group}" * bool(group))
+    elif reason == CapacityReason.TARGET_NOT_FOUND and kind:
+        advice = "create its target, or a ScheduledCapacity for another one; to see which there are"
+        yield Remedy("ListTargets", advice, f"kubectl -n {namespace} get {kind.lower()}{f'.{group}' * bool(group)}")
+    elif (target := status.target) is not None:
+        command = f"kubectl -n {namespace} describe {target.kind.lower()}/{target.name}"
+        yield Remedy("DescribeTarget", "look at the target", command)
 
 
 def _hosts_by_own_schedule(subject: LendingSummary, members: list[LendingSummary]) -> dict[str, list[str]]:

@@ -7,6 +7,7 @@ from dataclasses import dataclass, replace
 from enum import StrEnum
 from typing import Final
 
+from fivespot.lending.former_names import set_was_deleted
 from fivespot.lending.health import Health
 from fivespot.lending.problems import Code
 from fivespot.runtime import Head
@@ -64,6 +65,12 @@ def solving(remedies: Iterable[Remedy], *codes: Code) -> Iterator[Remedy]:
 def edit_remedy(code: str, problem: str, namespace: str, target: str) -> Remedy:
     """Return the remedy that edits an object. The next apply of an unchanged manifest would undo that edit."""
     return Remedy(code, f"{problem} (change the manifest too)", f"kubectl -n {namespace} edit {target}")
+
+
+def followable(remedies: Iterable[Remedy], machine: Head) -> Iterator[Remedy]:
+    """Leave out the edits of a set that was deleted, which ignores them or is gone."""
+    useless = edit_spec("", "", machine).command if set_was_deleted(machine) else None
+    return (remedy for remedy in remedies if remedy.command != useless)
 
 
 def edit_spec(code: str, problem: str, machine: Head) -> Remedy:

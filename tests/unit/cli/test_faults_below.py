@@ -22,7 +22,9 @@ def composites(running):
     runner, system = running
     provider, stack = shipped_provider(COMPOSITES.kind), AsyncExitStack()
     runner.run(system.cluster.install(provider.definition()))
-    yield runner.run(stack.enter_async_context(system.cluster.manager(partial(build_controller, provider), name="more")))
+    yield runner.run(
+        stack.enter_async_context(system.cluster.manager(partial(build_controller, provider), name="more"))
+    )
     runner.run(stack.aclose())
 
 

@@ -7,6 +7,7 @@ from dataclasses import replace
 
 from fivespot.cli.shared.cluster.session import Session
 from fivespot.contract import PROVIDER_CRD_NOT_INSTALLED, PROVIDER_NOT_FOUND
+from fivespot.lending.former_names import is_leaving
 from fivespot.lending.problems import Code
 from fivespot.runtime import Object
 from fivespot.views.explanation.explain import Explanation
@@ -17,7 +18,7 @@ from fivespot.views.summaries import summarize_machine
 
 async def with_nearest_schedule(session: Session, explanation: Explanation, machine: Object) -> Explanation:
     """Return the explanation with a first remedy that corrects ``spec.schedule``, if a schedule has a like name."""
-    if explanation.schedule.reason not in (PROVIDER_NOT_FOUND, PROVIDER_CRD_NOT_INSTALLED) or machine.head.deleting:
+    if explanation.schedule.reason not in (PROVIDER_NOT_FOUND, PROVIDER_CRD_NOT_INSTALLED) or is_leaving(machine.head):
         return explanation
     named = summarize_machine(machine).schedule
     # Of several kinds with the nearest name, the one that was named wins.

@@ -10,6 +10,7 @@ from typing import Any, Final, NamedTuple
 from fivespot.api import ConditionType, Reason
 from fivespot.controllers.redact import conceal
 from fivespot.lending.guard_marks import SAMPLE_MARK
+from fivespot.lending.user_data import user_data_problem
 from fivespot.runtime import (
     AlreadyExistsError,
     ApiError,
@@ -135,6 +136,9 @@ class LaunchChecks:
             role: build_embedded(body, role.field, known_hash=known_hash, kata=request.spec.kata, guard=guard)
             for role in ChildRole
         }
+        infrastructure_kind = templates[ChildRole.INFRASTRUCTURE].kind
+        if problem := user_data_problem(embedded[ChildRole.BOOTSTRAP], infrastructure_kind, guarded=guard is not None):
+            return _not_launchable(request.inputs, RefusedStep(Reason.USER_DATA_TOO_LARGE, problem, stalled=False))
         runs = [(role.field, templates[role], built) for role, built in embedded.items()]
         found = await together(self._try(*run, request) for run in (*runs, ("", machines, machine)))
         # If one dry run is refused and another cannot be sent, the refusal is reported.

@@ -181,3 +181,16 @@ async def test_doctor_finds_namespaces_that_two_managers_serve_or_none(
         result, session = CheckResult("namespaces"), Session(fivespot_cluster.connect())
         await check_namespaces(Installation(session, await session.now(), None, timedelta(), None), result)
     assert [finding.code for finding in result.findings] == expected
+
+
+def test_why_does_not_advise_describing_a_target_that_is_gone(fleet, rig):
+    rig.of(POOLS, "pool").add({"replicas": 0})
+    rig.of(SCHEDULED_CAPACITIES, "web").add(scaling("pool", of=POOLS, schedule=HOURS)["spec"])
+    rig.wait(200)
+    rig.of(POOLS, "pool").delete()
+    rig.wait(600)
+    [remedy] = rig.json("why scap/web")["remedies"]
+    assert remedy["command"] == f"kubectl -n {rig.namespace} get {POOLS.kind.lower()}.{POOLS.group}"
+    rig.of(POOLS, "pool").add({"replicas": 0})
+    rig.wait(600)
+    assert rig.run("why scap/web").exit_code == 0

@@ -264,3 +264,17 @@ def test_why_names_a_screenful_of_such_hosts_and_all_of_them_on_request(fleet, r
     named = [len(set(re.findall(r"desk-\s*\d+", rig.run(f"why sms/lab {flag}").stdout))) for flag in ("", "--details")]
     assert named == [48, 60]
     assert "and 12 more" in rig.run("why sms/lab").stdout
+
+
+def test_a_member_of_a_deleted_set_is_lent_again_by_a_new_set_and_not_by_an_edit(fleet, rig):
+    create(rig, hosts("ab"))
+    rig.run("reclaim a --for 1h --now")
+    rig.of(SETS, "lab").delete()
+    rig.wait(1)
+    assert "is being deleted" in rig.json("why sms/lab")["headline"]
+    for name in "ab":
+        codes = [each["code"] for each in rig.json(f"why {name}")["remedies"]]
+        assert ("CreateSet" in codes, "EditSet" in codes) == (True, False)
+    rig.wait(900)
+    create(rig, hosts("ab"), wait=3600)
+    assert "2 hosts: 2 lent" in rig.json("why sms/lab")["headline"]

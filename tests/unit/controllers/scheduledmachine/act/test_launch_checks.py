@@ -9,6 +9,7 @@ from fivespot.controllers.scheduledmachine.decide.decision import decide
 from fivespot.controllers.scheduledmachine.decide.run import Run
 from fivespot.controllers.scheduledmachine.observe.record import Record
 from fivespot.controllers.scheduledmachine.observe.snapshot import ChildRole
+from fivespot.lending import user_data
 from fivespot.lending.cluster_api import MACHINE_KIND
 from fivespot.runtime import Records
 from fivespot.runtime.errors import api_error
@@ -119,3 +120,11 @@ async def test_the_retry_counts_from_the_last_check_or_else_from_the_start_of_th
     for each in (first, successor):
         each.context.seconds += 100
         assert 500 <= each.schedule(launch_check=failed) < 500.1
+
+
+async def test_user_data_that_the_cloud_would_refuse_are_not_launchable(monkeypatch):
+    monkeypatch.setitem(user_data._LIMITS, "StandInMachine", -1)
+    checking = Checking()
+    checking.schedule()
+    found = (await checking.result()).condition
+    assert (found.status, found.reason) == ("False", "UserDataTooLarge")
