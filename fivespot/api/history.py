@@ -38,6 +38,8 @@ class CurrentPeriod(ApiModel):
     """Seconds for which it was ready before readySince."""
     brief: bool | None = None
     """Whether its window has ended, and it was ready for under a tenth of it."""
+    deadline: Timestamp | None = None
+    """Time by which its hand-back has to end, once that has begun."""
 
 
 class HistoryDetail(ApiModel):
@@ -59,6 +61,9 @@ class HistoryDetail(ApiModel):
     month_marks: str | None = None
     """Up to 13 months in UTC, one a line: the month, each letter of periodMarks with its count, and s and t with the
     seconds of the second longest start and teardown."""
+    endings: str | None = None
+    """The latest hand-backs, one a line: the time wanted in Unix seconds; the seconds from then until ready, until no
+    longer ready, until the deadline and until the server was seen back, or a dash; r if its guard sent a receipt."""
 
 
 class HistoryWindows(ApiModel):
@@ -78,10 +83,12 @@ class HistoryWindows(ApiModel):
     the length in seconds, and u for the former."""
     spans_since: Timestamp | None = None
     """Time from which spans is complete, if older ones were dropped."""
+    recent: str | None = None
+    """The latest times that were offered, written as in spans."""
 
 
 class StatusHistory(ApiModel):
-    """The last periods and monthly totals, in at most 7.5 kB."""
+    """The last periods and monthly totals, in at most 8.5 kB."""
 
     since: Timestamp | None = None
     """Time from which the totals count. A move or a restore that loses status starts them again."""

@@ -19,7 +19,7 @@ from typing import Annotated, Final, TypeVar
 
 import msgspec
 
-from .outcomes import MARKS, SILENT, Lent, Mark, Return, Start, Stay, Totals
+from .outcomes import MARKS, SILENT, Ending, Lent, Mark, Return, Start, Stay, Totals
 
 MONTHS: Final = 13
 
@@ -28,11 +28,14 @@ _WEST: Final = timedelta(hours=12)
 _EAST: Final = timedelta(hours=14)
 """A month begins at most so much later, and earlier, in another zone than in UTC."""
 _RETENTION: Final = timedelta(days=31 * MONTHS)
+_LAST_YEAR: Final = 9000
 _PERIODS_BYTES: Final = 1400
 _MARKS_BYTES: Final = 700
+_ENDINGS_BYTES: Final = 640
 _LARGEST: Final = 999_999_999
 _MONTH: Final = r"[0-9]{4}-(?:0[1-9]|1[0-2])(?: [0-9]{1,9}){3}\n"
 _PERIOD: Final = r"[0-9]{1,12}(?: -| [0-9]{1,12}){3}(?: s)?(?: h[0-9]{0,12})?\n"
+_ENDING: Final = r"[0-9]{1,12}(?: -| [0-9]{1,12}){4}(?: r)?\n"
 _PERIOD_MARKS: Final = r"[0-9]{1,12} (?:-|[0-9]{1,12}) [a-z]{1,3}\n"
 _MONTH_MARKS: Final = r"[0-9]{4}-(?:0[1-9]|1[0-2])(?: [a-z][0-9]{1,9}){1,26}\n"
 
@@ -54,6 +57,7 @@ class Detail(msgspec.Struct, omit_defaults=True, rename="camel"):
     months: Annotated[str, msgspec.Meta(pattern=rf"\A(?:{_MONTH}){{0,{MONTHS}}}\Z")] = ""
     period_marks: Annotated[str, msgspec.Meta(pattern=rf"\A(?:{_PERIOD_MARKS})*\Z", max_length=_MARKS_BYTES)] = ""
     month_marks: Annotated[str, msgspec.Meta(pattern=rf"\A(?:{_MONTH_MARKS}){{0,{MONTHS}}}\Z")] = ""
+    endings: Annotated[str, msgspec.Meta(pattern=rf"\A(?:{_ENDING})*\Z", max_length=_ENDINGS_BYTES)] = ""
 
     def kept(self) -> list[Lent]:
         """Parse the stored periods, oldest first."""
@@ -64,6 +68,25 @@ class Detail(msgspec.Struct, omit_defaults=True, rename="camel"):
             with suppress(ValueError, OverflowError):
                 periods.append(_read_period(words, letters_by_key.get((words[0], words[1]), "")))
         return periods
+
+    def kept_endings(self) -> dict[tuple[datetime, datetime | None], Ending]:
+        """Parse the endings of the latest periods, by the keys of those."""
+        endings = {}
+        for first, *words in map(str.split, self.endings.splitlines()):
+            with suppress(ValueError, OverflowError):
+                wanted = datetime.fromtimestamp(int(first), UTC)
+                ready, ready_until, deadline, back = instants = [read_offset(word, wanted) for word in words[:4]]
+                if max(filter(None, [wanted, *instants])).year <= _LAST_YEAR:
+                    endings[wanted, ready] = Ending(ready_until, deadline, back, receipt="r" in words)
+        return endings
+
+    def add_ending(self, lent: Lent, ending: Ending) -> None:
+        """Store how a period has ended, and drop the oldest endings if there is no room."""
+        key = _stored_key(lent)
+        times = (offset(instant, lent.wanted) for instant in (ending.ready_until, ending.deadline, ending.back))
+        self.endings = _with_period(self.endings, key, f"{key} {' '.join(times)}{' r' * ending.receipt}\n")
+        while len(self.endings) > _ENDINGS_BYTES:
+            self.endings = self.endings.partition("\n")[2]
 
     def lateness(self) -> dict[str, tuple[int, ...]]:
         """Return by month in UTC the longest and the total delay of late hand-backs in seconds, and their number."""
@@ -240,7 +263,7 @@ def _read_period(words: list[str], letters: str) -> Lent:
         handback = Return.LATE
         late_seconds = None if words[-1] == "h" else int(words[-1][1:])
     lent = Lent(wanted, ready, ready_until, back, start, stay, handback, late_seconds, SILENT.letter in letters)
-    if max(lent.end, ready or wanted).year > 9000:
+    if max(lent.end, ready or wanted).year > _LAST_YEAR:
         raise OverflowError("readers add to its instants")
     return lent
 

@@ -143,6 +143,21 @@ class Totals(NamedTuple):
 _COMBINE: Final = tuple(max if field.startswith(("longest_", "enough_")) else add for field in Totals._fields)
 
 
+class Ending(NamedTuple):
+    """The times at which a period ended, as an audit needs them.
+
+    :param ready_until: when it last ceased to be ready.
+    :param deadline: by when it had to be back, if it had to.
+    :param back: when the server was free; None if nobody has seen that.
+    :param receipt: the server's guard has reported that time.
+    """
+
+    ready_until: datetime | None
+    deadline: datetime | None
+    back: datetime | None
+    receipt: bool
+
+
 class Lent(NamedTuple):
     """A period with its outcomes.
 

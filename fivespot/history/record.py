@@ -57,6 +57,7 @@ class Period(msgspec.Struct, gc=False, omit_defaults=True, rename="camel"):
     :param stalled: its removal has been stalled at some time.
     :param ready_seconds: the time ready before ``ready_since``.
     :param brief: its window has ended, and it was ready for under a tenth of it.
+    :param deadline: by when its hand-back has to end, once that has begun.
     """
 
     wanted: _Instant
@@ -75,6 +76,7 @@ class Period(msgspec.Struct, gc=False, omit_defaults=True, rename="camel"):
     stalled: bool = False
     ready_seconds: Annotated[int, msgspec.Meta(ge=0, le=2**31)] = 0
     brief: bool = False
+    deadline: _Instant | None = None
 
     def time_ready(self, now: datetime) -> timedelta:
         """Return for how long it has been ready in all."""

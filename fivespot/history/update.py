@@ -29,7 +29,7 @@ from .detail import (
     seconds_by_month,
     words_of_month,
 )
-from .outcomes import Return, Totals
+from .outcomes import Ending, Return, Totals
 from .record import History, Period, read_history
 from .windows import Windows, read_windows
 
@@ -49,6 +49,7 @@ class Facts(msgspec.Struct, frozen=True, gc=False, kw_only=True):
     :param late: the reason of condition ``Late`` while that is true.
     :param ready_changed: when ``ready`` took its value, if that is known.
     :param deadline: by when what existed had to be gone.
+    :param promised: the deadline that status shows now. It is only recorded, and ``deadline`` is judged.
     :param renewed: the Machine has been replaced since the stored history was written.
     :param leaving: what exists is being removed, and that cannot be undone.
     :param draining: its removal waits for workloads, which is no part of the teardown.
@@ -74,6 +75,7 @@ class Facts(msgspec.Struct, frozen=True, gc=False, kw_only=True):
     late: str = ""
     ready_changed: datetime | None = None
     deadline: datetime | None = None
+    promised: datetime | None = None
     renewed: bool = False
     leaving: bool = False
     draining: bool = False
@@ -194,8 +196,10 @@ class _Update:
             period.inherits_removal = False
         if not self._wanted:
             period.unwanted = period.unwanted or self._now
+            period.deadline = period.deadline if facts.promised is None else _whole_second(facts.promised)
         elif not facts.leaving:
             period.unwanted = None
+            period.deadline = None
             period.brief = False
         removing = period.unwanted is not None and facts.leaving
         period.teardown = (period.teardown or self._now) if removing and not facts.draining else None
@@ -270,9 +274,19 @@ class _Update:
         if handed_back and seen_gone:
             self._measure_teardown(period)
         self._detail().add_period(lent, now)
+        if handed_back:
+            back = vacated or (now if seen_gone and confirmed else None)
+            ending = Ending(lent.ready_until, self._deadline_of(period), back, receipt=vacated is not None)
+            self._detail().add_ending(lent, ending)
         history.append(period)
         history.current = None
         history.updated = now
+
+    def _deadline_of(self, period: Period) -> datetime | None:
+        """Return the deadline of a period that ends. Once the machine is wanted again, status has the next one."""
+        if period.late_handback:
+            return period.due
+        return period.deadline or (None if self._wanted else self._facts.deadline)
 
     def _end_by_receipt(self, period: Period, vacated: datetime) -> None:
         """Date a hand-back by the server's receipt. After an outage that may show that it was not late after all."""

@@ -36,6 +36,7 @@ _SECOND: Final = timedelta(seconds=1)
 _YEARS: Final = range(1970, 9000)
 """Other years leave no room for arithmetic."""
 _SPANS_BYTES: Final = 900
+_RECENT_BYTES: Final = 240
 _LARGEST: Final = 9_999_999
 _MONTH: Final = r"[0-9]{4}-(?:0[1-9]|1[0-2])(?: [0-9]{1,7}){2}\n"
 _SPAN: Final = r"[0-9]{1,11} [0-9]{1,11}(?: u)?\n"
@@ -67,6 +68,7 @@ class Windows(msgspec.Struct, gc=False, omit_defaults=True, rename="camel"):
     months: Annotated[str, msgspec.Meta(pattern=rf"\A(?:{_MONTH}){{0,{MONTHS}}}\Z")] = ""
     spans: Annotated[str, msgspec.Meta(pattern=rf"\A(?:{_SPAN})*\Z", max_length=_SPANS_BYTES)] = ""
     spans_since: _Instant | None = None
+    recent: Annotated[str, msgspec.Meta(pattern=rf"\A(?:{_SPAN})*\Z", max_length=_RECENT_BYTES)] = ""
 
     def __post_init__(self) -> None:
         for instant in (self.since, self.offered_since, self.next_change, self.spans_since):
@@ -86,7 +88,15 @@ class Windows(msgspec.Struct, gc=False, omit_defaults=True, rename="camel"):
 
     def kept(self) -> list[Span]:
         """Parse the stored past spans, oldest first."""
-        return [_read_span(line) for line in self.spans.splitlines()]
+        return sorted({_read_span(line) for line in (self.spans + self.recent).splitlines()})
+
+    def complete_since(self, now: datetime) -> datetime:
+        """Return from when every span is kept or still running."""
+        recent = [_read_span(line) for line in self.recent.splitlines()]
+        counted = sum(int(line.split()[1]) for line in self.months.splitlines())
+        has_all = counted == sum((span.end - span.start) // _SECOND for span in recent)
+        offered = self.since if has_all else recent[0].start if recent else self.offered_since or now
+        return max(offered, self.spans_since or offered)
 
     def totals(self, now: datetime) -> dict[str, Totals]:
         """Return the time by month in UTC, as it stands at ``now``."""
@@ -126,9 +136,15 @@ class Windows(msgspec.Struct, gc=False, omit_defaults=True, rename="camel"):
             offered, unmanaged = map(int, words_of_month(self.months, month) or (0, 0))
             numbers = (offered, unmanaged + seconds) if span.unmanaged else (offered + seconds, unmanaged)
             self.months = with_month(self.months, month, [str(min(each, _LARGEST)) for each in numbers])
-        if span.start >= span.end or not (span.unmanaged or is_near_month_boundary(span.start, span.end)):
+        if span.start >= span.end:
             return
-        self.spans += f"{span.start.timestamp():.0f} {(span.end - span.start) // _SECOND}{' u' * span.unmanaged}\n"
+        line = f"{span.start.timestamp():.0f} {(span.end - span.start) // _SECOND}{' u' * span.unmanaged}\n"
+        if not span.unmanaged:
+            self.recent += line
+        while len(self.recent) > _RECENT_BYTES:
+            self.recent = self.recent.partition("\n")[2]
+        if span.unmanaged or is_near_month_boundary(span.start, span.end):
+            self.spans += line
         while len(self.spans) > _SPANS_BYTES:
             oldest, _, self.spans = self.spans.partition("\n")
             self.spans_since = _read_span(oldest).end

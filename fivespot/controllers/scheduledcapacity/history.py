@@ -62,6 +62,7 @@ def _facts(snapshot: Snapshot, plan: Plan, times: Timeliness, period: Period | N
         exists=leaving or times.lent or scaled_up,
         late=late,
         deadline=times.missed,
+        promised=times.deadline,
         missed=times.missed is not None,
         leaving=leaving and plan.blocker is None,
         unwatched=times.unwatched,

@@ -61,6 +61,7 @@ def test_a_night_is_one_period_whose_hours_are_divided_between_the_months() -> N
             "since": "2027-01-31T21:00:00Z",
             "periods": f"{START.timestamp():.0f} 240 32700 32940\n",
             "monthMarks": "2027-01 s0\n2027-02 t0\n",
+            "endings": "1801432800 240 32700 - 32940\n",
         },
         "windows": {"since": "2027-01-31T21:00:00Z"},
     }
@@ -301,7 +302,7 @@ def test_the_detail_keeps_no_ordinary_night_and_every_minute_late() -> None:
         steps = ((facts(n, "up"), facts(n + 60, "down", deadline=at(n + 60 - late))) for n in nights)
         return lived(*(step for night in steps for step in night))
 
-    assert list(month(0)["detail"]) == ["since"]
+    assert list(month(0)["detail"]) == ["since", "endings"]
     assert totals(month(2))["2027-02"].late_seconds == 96 * 120
     assert len(json.dumps(month(2))) <= 4000
 

@@ -59,7 +59,8 @@ def test_a_damaged_record_begins_again_and_says_that_it_lacks_the_time_before(wi
 
 def test_the_record_stays_small_and_loses_no_time_over_many_outages():
     stored = lived(*((hour, True, hour + 1) for hour in range(0, 3000, 3)))
-    assert len(json.dumps(stored["windows"])) <= 1500
+    assert len(json.dumps(stored["windows"] | {"recent": ""})) <= 1500
+    assert len(stored["windows"]["recent"]) <= 240
     assert hours_at(stored, 3000) == (1000, 2000)
 
 

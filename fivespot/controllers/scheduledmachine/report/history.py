@@ -24,7 +24,7 @@ from fivespot.lending.deadline import SLACK
 from fivespot.lending.host import Host, as_unconfirmed
 from fivespot.lending.host_status import UnconfirmedHandback
 from fivespot.lending.silence import runs_no_jobs_after
-from fivespot.lending.status import value_at
+from fivespot.lending.status import Status, value_at
 from fivespot.runtime import Metrics
 
 from ..decide.late import Timeliness
@@ -68,6 +68,7 @@ def _history_inputs(
         late=late_reason(status),
         ready_changed=host.vacated or ready_changed,
         deadline=None if _deadline_met_unreported(snapshot) else stored.handback_deadline,
+        promised=Status(status).handback_deadline,
         renewed=machine is not None and machine.head.uid != stored.machine_uid,
         leaving=exists and _is_leaving(plan),
         draining=machine is not None and _is_draining(machine, host),
