@@ -1,4 +1,4 @@
-"""Parses instants on the command line."""
+"""Parses the period that ``--from`` and ``--to`` name."""
 
 from __future__ import annotations
 
@@ -35,6 +35,26 @@ def read_period(start: str, end: str, zone: Zone, now: datetime) -> Period:
     now = now.replace(second=0, microsecond=0)
     begins = _read("--from", start, zone, now, now)
     ends = _read("--to", end, zone, now, begins)
+    return _period(start, end, zone, begins, ends)
+
+
+def read_past_period(start: str, end: str | None, zone: Zone, now: datetime) -> Period:
+    """Do as :func:`read_period` for a period that has begun, and end it now at the latest.
+
+    A weekday at its start is the last such day, and a negative distance at its end counts from now.
+    """
+    minute = now.replace(second=0, microsecond=0)
+    words = read_day_and_time("--from", start, end=False)
+    begins = _read("--from", start, zone, minute, minute - timedelta(days=6) if words and words.day else minute)
+    if begins >= now:
+        raise ConfigError(
+            f"--from {start} is {stamp(zone, begins)}, which is not past; fivespot timeline shows what is planned"
+        )
+    ends = now if end is None else _read("--to", end, zone, now, minute if end.strip().startswith("-") else begins)
+    return _period(start, end or "now", zone, begins, min(ends, now))
+
+
+def _period(start: str, end: str, zone: Zone, begins: datetime, ends: datetime) -> Period:
     if ends <= begins:
         raise ConfigError(f"--to {end} is not after --from {start}: {stamp(zone, begins)} to {stamp(zone, ends)}")
     if ends - begins > LONGEST:

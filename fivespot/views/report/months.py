@@ -6,7 +6,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from datetime import UTC, date, datetime, timedelta
 from functools import reduce
@@ -14,11 +14,11 @@ from typing import Final, NamedTuple, Self
 
 from fivespot.contract.late import READY_TIMEOUT
 from fivespot.history.detail import read_detail
-from fivespot.history.outcomes import Lent, Return, Start, Totals
+from fivespot.history.outcomes import Ending, Lent, Return, Start, Totals
 from fivespot.history.record import History
 from fivespot.history.windows import Span, read_windows
 from fivespot.schedule import Zone
-from fivespot.views.wall_clock import start_of
+from fivespot.views.wall_clock import local, start_of
 
 _LONGEST: Final = timedelta(days=3660)
 
@@ -34,6 +34,10 @@ class Month(NamedTuple):
     def of(cls, name: str, zone: Zone) -> Self:
         return cls(name, *(start_of(zone, day) for day in _first_days(name)))
 
+    @classmethod
+    def at(cls, instant: datetime, zone: Zone) -> Self:
+        return cls.of(f"{local(zone, instant):%Y-%m}", zone)
+
     @property
     def in_utc(self) -> Month:
         return Month(self.name, *(datetime(day.year, day.month, 1, tzinfo=UTC) for day in _first_days(self.name)))
@@ -43,10 +47,12 @@ class Month(NamedTuple):
 class Periods:
     """The periods that a history still has, the running one included.
 
-    :param spans: the times without a manager, and those that were offered near a month boundary.
+    :param spans: the times without a manager, and those that were offered lately or near a month boundary.
     :param recorded: when the history began.
     :param all_since: from when it has every period.
     :param notable_since: from when it has every one that had a fault or was near a month boundary.
+    :param spans_since: from when it has every span.
+    :param endings: those of the latest periods, by their keys.
     """
 
     lent: Sequence[Lent]
@@ -54,6 +60,8 @@ class Periods:
     recorded: datetime
     all_since: datetime
     notable_since: datetime
+    spans_since: datetime
+    endings: Mapping[tuple[datetime, datetime | None], Ending]
 
     @classmethod
     def of(cls, history: History, now: datetime) -> Self:
@@ -65,6 +73,8 @@ class Periods:
         following = [*(each.wanted for each in past[1:]), current.wanted if current else history.updated]
         ends = ((each, each.gone or later) for each, later in zip(past, following, strict=False))
         lent = [each.as_recorded(end) for each, end in ends]
+        endings = detail.kept_endings() if detail else {}
+        lent = [_with_ending(each, endings.get(each.key)) for each in lent]
         lent += detail.kept() if detail else ()
         if current is not None:
             running = current.judged(max(now, history.updated))
@@ -76,11 +86,12 @@ class Periods:
         # The detail knows more of a period than its line in the history does.
         distinct = list({each.key: each for each in lent if each.end - now < _LONGEST}.values())
         notable_since = min(since, detail.since if detail else since)
-        spans = []
+        spans, spans_since = [], now
         if (windows := read_windows(history.windows)) is not None:
             spans = [*windows.kept(), *windows.running(now)]
+            spans_since = windows.complete_since(now)
             notable_since = max(notable_since, windows.spans_since or notable_since)
-        return cls(distinct, spans, min(history.since, now), min(since, now), notable_since)
+        return cls(distinct, spans, min(history.since, now), min(since, now), notable_since, spans_since, endings)
 
     def know(self, start: datetime, end: datetime) -> bool:
         """Whether the retained periods are complete between two instants near a month boundary."""
@@ -108,6 +119,11 @@ class Periods:
         return total
 
 
+def _with_ending(lent: Lent, ending: Ending | None) -> Lent:
+    """A period's own line lacks the time for which it stayed ready in its grace period and drain."""
+    return lent if ending is None else lent._replace(ready_until=ending.ready_until)
+
+
 def late_start_at(lent: Lent) -> datetime:
     """Return when a start became late. That is not recorded, so the default ``readyTimeout`` is assumed."""
     usual = lent.wanted + READY_TIMEOUT
@@ -120,10 +136,10 @@ def in_month(totals: Totals, periods: Periods, month: Month) -> tuple[Totals, bo
     An end that cannot be moved stays for the adjacent month too, so that the two still add up.
     """
     utc, exact, counted = month.in_utc, True, list(totals)
-    for local, universal, sign in ((month.start, utc.start, 1), (month.end, utc.end, -1)):
-        start, end = sorted((local, universal))
+    for in_zone, universal, sign in ((month.start, utc.start, 1), (month.end, utc.end, -1)):
+        start, end = sorted((in_zone, universal))
         if periods.know(start, end):
-            direction = sign if local < universal else -sign
+            direction = sign if in_zone < universal else -sign
             counted = [a + direction * b for a, b in zip(counted, periods.between(start, end), strict=True)]
         else:
             exact = False

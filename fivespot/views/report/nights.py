@@ -109,10 +109,10 @@ def _nights_of(report: Report, outage: Span, first: date, last: date) -> Iterato
 
 
 def _span(report: Report) -> tuple[date, date]:
-    if report.month is None:
+    if report.month is None and report.period is None:
         today = _date(report, report.now)
         return today - (_WITHOUT_MONTH - 1) * _DAY, today
-    return _date(report, report.month.start), _date(report, report.month.end) - _DAY
+    return _date(report, report.start), _date(report, report.end - timedelta.resolution)
 
 
 def _date(report: Report, instant: datetime) -> date:

@@ -4,12 +4,16 @@ from __future__ import annotations
 
 import math
 from collections import defaultdict
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 from datetime import datetime, timedelta
+from enum import Flag, auto
 from functools import reduce
+from operator import or_
 from typing import Final, NamedTuple
 
+from fivespot.forecast.forecast import Period
+from fivespot.history.detail import month_of
 from fivespot.history.outcomes import Return, Start, Totals
 from fivespot.history.record import History
 from fivespot.history.windows import Span
@@ -23,19 +27,20 @@ _ROW_NAMES: Final = {Children.MACHINE: "{0.name}", Children.MEMBERS: "former hos
 _NONE: Final = "(none)"
 
 
-def _own_name(record: Record) -> list[str]:
-    return [_ROW_NAMES.get(record.kind.children, "{0.kind.resource.kind}/{0.name}").format(record)]
+def own_name(record: Record) -> str:
+    """Return the name of an object's own row."""
+    return _ROW_NAMES.get(record.kind.children, "{0.kind.resource.kind}/{0.name}").format(record)
 
 
 def _owner_names(record: Record) -> list[str]:
     if record.kind.children is Children.MEMBERS:
         # A set does not keep who owned them.
-        return _own_name(record)
+        return [own_name(record)]
     return list(record.owners) or [_NONE]
 
 
 GROUPS: Final[Mapping[str, Callable[[Record], list[str]]]] = {
-    "machine": _own_name,
+    "machine": lambda record: [own_name(record)],
     "owner": _owner_names,
     "set": lambda record: [record.set_name or _NONE],
     "schedule": lambda record: [record.schedule],
@@ -45,6 +50,17 @@ GROUPS: Final[Mapping[str, Callable[[Record], list[str]]]] = {
 
 _CLUSTER_API_PAUSE: Final = 20
 """Seconds that pass before Cluster API notices that the time for a drain is over."""
+
+
+class Gap(Flag):
+    """What is stored only by the month, for a part of a month that a report includes."""
+
+    LENDINGS = auto()
+    OFFERED = auto()
+    REPLICAS = auto()
+
+
+NO_GAP: Final = Gap(0)
 
 
 @dataclass(frozen=True, slots=True)
@@ -60,6 +76,7 @@ class Row:
     :param partly_utc: whether some of it could only be counted by the month in UTC.
     :param first_since: from when the first of them is counted, and so how far the totals reach back.
     :param not_back: the names of those whose server is overdue now, if the report reaches up to now.
+    :param gaps: the figures that are too low, because the report reaches beyond what is stored.
     """
 
     namespace: str
@@ -75,14 +92,15 @@ class Row:
     periods: Sequence[Periods] = ()
     first_since: datetime | None = None
     not_back: Sequence[str] = ()
+    gaps: Gap = NO_GAP
 
     @property
     def up_on_time(self) -> float | None:
-        return _share_without(failed_starts(self.totals), self.starts)
+        return None if Gap.LENDINGS in self.gaps else _share_without(failed_starts(self.totals), self.starts)
 
     @property
     def back_on_time(self) -> float | None:
-        return _share_without(failed_returns(self.totals), self.returns)
+        return None if Gap.LENDINGS in self.gaps else _share_without(failed_returns(self.totals), self.returns)
 
     @property
     def unmeasured(self) -> int:
@@ -128,7 +146,7 @@ class TooShort(NamedTuple):
 
 @dataclass(frozen=True, slots=True)
 class Report:
-    """The rows of a month, or (None) of all months that are kept.
+    """The rows of a month, of another period, or (with neither) of all months that are kept.
 
     :param start: the beginning of that time.
     :param total: counts each object once, also one that has several owners.
@@ -144,45 +162,52 @@ class Report:
     total: Row
     too_short: Sequence[TooShort] = ()
     record_begins: datetime | None = None
+    period: Period | None = None
 
     @property
-    def title(self) -> str:
-        return f"{self.month.name} ({self.zone.name})" if self.month else "all recorded months"
+    def end(self) -> datetime:
+        chosen = self.month or self.period
+        return self.now if chosen is None else chosen.end
 
     @property
     def longest_outage(self) -> Span | None:
         """The longest time without a manager that is still kept, and reaches into the report's time."""
-        end = self.month.end if self.month else self.now
         spans = (span for periods in self.total.periods for span in periods.spans if span.unmanaged)
-        within = (span for span in spans if span.start < end and self.start < span.end)
+        within = (span for span in spans if span.start < self.end and self.start < span.end)
         return max(within, key=lambda span: span.end - span.start, default=None)
 
 
 def build_report(
-    records: Sequence[Record], month: str | None, by: str, now: datetime, zone: Zone | None = None
+    records: Sequence[Record], month: str | Period | None, by: str, now: datetime, zone: Zone | None = None
 ) -> Report:
-    """Add up a month such as ``2027-01``, or (None) all months, as far as they have passed at ``now``.
+    """Add up a month such as ``2027-01``, a period, or (None) all months, as far as they have passed at ``now``.
 
     :param zone: in which the month begins and ends; by default UTC.
     """
     zone = zone or load_zone("UTC")
-    chosen = Month.of(month, zone) if month else None
+    chosen = Month.of(month, zone) if isinstance(month, str) else month
     first = min((record.history.since for record in records if record.history is not None), default=now)
     start = chosen.start if chosen else first
     groups: dict[tuple[str, str], list[Row]] = defaultdict(list)
     counted: list[tuple[Record, Row]] = []
     for record in records:
-        row = _row(record, chosen, start, now)
-        if (chosen is None or now < chosen.end) and record.is_overdue(now):
-            row = replace(row, not_back=_own_name(record))
-        if row.objects or any(row.totals):
+        row = _period_row(record, chosen, zone, now) if isinstance(chosen, Period) else _row(record, chosen, start, now)
+        if reaches_now(chosen, now) and record.is_overdue(now):
+            row = replace(row, not_back=[own_name(record)])
+        if row.objects or any(row.totals) or row.gaps:
             counted.append((record, row))
             for name in GROUPS[by](record):
                 groups[record.namespace, name].append(row)
     rows = [_sum(*key, groups[key]) for key in sorted(groups, key=natural)]
     total = _sum("", "", [row for _, row in counted])
     begins = min((record.history.since for record, row in counted if record.history and row.unrecorded), default=None)
-    return Report(chosen, zone, by, start, now, rows, total, _too_short(counted), begins)
+    whole_month, period = (None, chosen) if isinstance(chosen, Period) else (chosen, None)
+    return Report(whole_month, zone, by, start, now, rows, total, _too_short(counted), begins, period)
+
+
+def reaches_now(chosen: Month | Period | None, now: datetime) -> bool:
+    """Whether the time of a report includes the present. A period that is asked for ends now at the latest."""
+    return chosen is None or now < chosen.end or (isinstance(chosen, Period) and now == chosen.end)
 
 
 def _too_short(counted: Sequence[tuple[Record, Row]]) -> list[TooShort]:
@@ -194,7 +219,7 @@ def _too_short(counted: Sequence[tuple[Record, Row]]) -> list[TooShort]:
             needed["leadTime"].append((record.schedule, row.lead_time))
         teardown = timedelta(seconds=totals.enough_for_teardown + _CLUSTER_API_PAUSE)
         if row.reserve and record.reserve is not None and record.reserve < teardown:
-            needed["handback.reserve"].append((_own_name(record)[0], row.reserve))
+            needed["handback.reserve"].append((own_name(record), row.reserve))
     return [
         TooShort(setting, list(dict(found)), max(enough for _, enough in found)) for setting, found in needed.items()
     ]
@@ -233,22 +258,65 @@ def _row(record: Record, month: Month | None, start: datetime, now: datetime) ->
         months = record.replicas.seconds(now) if record.replicas else {}
         replicas = sum(months.values()) if month is None else months.get(month.name, 0)
         exact = month is None or month == month.in_utc
+    since = min(max(history.since, start), now)
+    return replace(_counted(record, total, replicas, since, periods), partly_utc=not exact)
+
+
+def _period_row(record: Record, period: Period, zone: Zone, now: datetime) -> Row:
+    """Add up the whole months of a period from their totals, and the rest from the lendings that are stored."""
+    history = record.history
+    if history is None or history.since >= period.end:
+        return _row(replace(record, history=None), None, period.start, now)
+    since = max(history.since, period.start)
+    periods = [Periods.of(history, now)] if isinstance(history, History) else []
+    parts = []
+    for month in _months(since, period.end, zone):
+        start, end = max(month.start, since), min(month.end, period.end)
+        if (start, end) == (max(month.start, history.since), min(month.end, now)):
+            parts.append(_row(record, month, start, now))
+        elif isinstance(history, History):
+            parts.append(_part_of_month(record, history, periods[0], start, end))
+        else:
+            # A set keeps no lendings of its former hosts. The zone's month may overlap two months in UTC.
+            touched = {month_of(start), month_of(end - timedelta.resolution)} & history.totals().keys()
+            parts.append(Row("", "", 0, 0, since, Totals(), gaps=~NO_GAP if touched else NO_GAP))
+    total = _sum("", "", parts)
+    row = _counted(record, total.totals, total.replica_seconds, since, periods)
+    return replace(row, partly_utc=total.partly_utc, gaps=total.gaps)
+
+
+def _months(start: datetime, end: datetime, zone: Zone) -> Iterator[Month]:
+    while start < end:
+        yield (month := Month.at(start, zone))
+        start = month.end
+
+
+def _part_of_month(record: Record, history: History, periods: Periods, start: datetime, end: datetime) -> Row:
+    totals = periods.between(start, end)._replace(lacking=int(history.lacks_windows(start)))
+    is_capacity = record.kind.children is Children.TARGET
+    gaps = Gap.REPLICAS if is_capacity else NO_GAP
+    if start < periods.all_since:
+        gaps |= Gap.LENDINGS if is_capacity else Gap.LENDINGS | Gap.REPLICAS
+    if start < periods.spans_since:
+        gaps |= Gap.OFFERED
+    return Row("", "", 0, 0, start, totals, 0 if is_capacity else totals.ready_seconds, gaps=gaps)
+
+
+def _counted(record: Record, total: Totals, replicas: int, since: datetime, periods: Sequence[Periods]) -> Row:
     starts = total.activations - total.pending_starts if total.ready_seconds else 0
     returns = total.handbacks - total.silent_handbacks if total.ready_seconds or replicas else 0
-    since = min(max(history.since, start), now)
     return Row(
         record.namespace,
         record.name,
-        objects,
+        int(record.kind.children is not Children.MEMBERS),
         0,
         since,
         total,
         replicas,
         max(starts, failed_starts(total)),
         max(returns, failed_returns(total)),
-        not exact,
-        periods,
-        since,
+        periods=periods,
+        first_since=since,
     )
 
 
@@ -267,6 +335,7 @@ def _sum(namespace: str, name: str, rows: Sequence[Row]) -> Row:
         [each for row in rows for each in row.periods],
         min((row.first_since for row in rows if row.first_since is not None), default=None),
         [name for row in rows for name in row.not_back],
+        reduce(or_, (row.gaps for row in rows), NO_GAP),
     )
 
 

@@ -4,8 +4,8 @@ from datetime import UTC, datetime
 
 import pytest
 
-from fivespot.cli.daily.timeline.period import read_period
 from fivespot.cli.setup.migrate.time_spans import InvalidAnnotation, read_instant
+from fivespot.cli.shared.period import read_period
 from fivespot.cli.shared.time_flags import read_until
 from fivespot.cli.shared.zones import in_zone, read_zone
 from fivespot.runtime import ConfigError

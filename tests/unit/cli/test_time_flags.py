@@ -7,7 +7,7 @@ from typing import Any
 
 import pytest
 
-from fivespot.cli.daily.timeline.period import read_period
+from fivespot.cli.shared.period import read_period
 from fivespot.cli.shared.time_flags import read_duration, read_from, read_until
 from fivespot.runtime import ConfigError
 from fivespot.schedule import load_zone

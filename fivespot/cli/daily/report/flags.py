@@ -20,6 +20,9 @@ if TYPE_CHECKING:
 class _Options(TypedDict):
     names: tuple[str, ...]
     month: str | None
+    start: str | None
+    end: str | None
+    each: bool
     by: str
     selector: str | None
     all_namespaces: bool
@@ -30,7 +33,10 @@ class _Options(TypedDict):
 
 @click.command(context_settings={"show_default": True})
 @click.argument("names", metavar="[[NAMESPACE/][KIND/]NAME]...", nargs=-1, shell_complete=complete_objects)
-@click.option("--month", metavar="YYYY-MM", help="A month, or all for the 13 that are kept; default this one.")
+@click.option("--month", metavar="YYYY-MM", help="A month, last, or all for the 13 that are kept; default this one.")
+@click.option("--from", "start", metavar="TIME", help="In place of a month: a date, an instant, mon, or -7d.")
+@click.option("--to", "end", metavar="TIME", help="The end of that period; a date means its 00:00.  [default: now]")
+@click.option("--each", is_flag=True, help="List each stored lending, with its deadline and when the server was back.")
 @click.option(
     "--by",
     type=click.Choice(["machine", "owner", "set", "schedule", "namespace"]),
@@ -51,6 +57,8 @@ def report(**options: Unpack[_Options]) -> None:
     fivespot report sms/lab                           a set; also a machine, a capacity or a schedule
     fivespot report --by owner                        the hours of each owner
     fivespot report -A --by namespace --month 2027-01 -o csv
+    fivespot report --from -7d                        the last seven days
+    fivespot report --month last --each -o csv        the stored hand-backs of last month
 
     It also gives the leadTime and handback.reserve that would have been enough. The figures come from status.history,
     so machines that were deleted are not in them, except the former hosts of a set.

@@ -6,15 +6,17 @@ import csv
 import io
 import math
 import re
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from datetime import timedelta
 from typing import Final
 
 from fivespot.cli.shared.console import WIDEST, fitted_table, table, wrap
 from fivespot.cli.shared.zones import moment
+from fivespot.forecast.forecast import Period
 from fivespot.runtime.objects import rfc3339
 from fivespot.schedule import Zone
-from fivespot.views.report.rows import Report, Row, failed_returns, failed_starts, unconfirmed_returns
+from fivespot.views.report.months import Month
+from fivespot.views.report.rows import Gap, Report, Row, failed_returns, failed_starts, unconfirmed_returns
 from fivespot.views.wall_clock import local
 from fivespot.views.wording import count, listed, share
 
@@ -63,32 +65,68 @@ def as_text(report: Report, *, all_namespaces: bool, width: int | None = None) -
     if len(report.rows) > 1:
         lines.append(["TOTAL", *line("", "", total_cells)[1:]])
     shown = fitted_table(lines, width, names=len(lines[0]) - len(headings)) if width else table(lines)
+    title = f"Hours ready and hand-backs {time_covered(report.month or report.period, report.zone)}"
+    return page(title, shown, _notes(report), width)
+
+
+def page(title: str, shown: str, notes: Iterable[str], width: int | None) -> str:
+    """Put a table between its title and its notes."""
 
     def prose(*texts: str) -> Iterator[str]:
         for text in texts:
             yield from wrap(text, min(width, WIDEST), indent="  ") if width else [text]
 
-    title = prose(f"Hours ready and hand-backs in {report.title}")
-    return "\n".join([*title, "", shown, *prose(*_notes(report))]).rstrip() + "\n"
+    return "\n".join([*prose(title), "", shown, *prose(*notes)]).rstrip() + "\n"
+
+
+def time_covered(chosen: Month | Period | None, zone: Zone) -> str:
+    """Name the time of a report, as the end of its title."""
+    if isinstance(chosen, Period):
+        start, end = (moment(zone, each.replace(second=0)) for each in (chosen.start, chosen.end))
+        return f"from {start} to {end} ({zone.name})"
+    return f"in {chosen.name} ({zone.name})" if chosen else "in all recorded months"
+
+
+def as_cell(name: str) -> str:
+    """Return a name so that a spreadsheet keeps it as text."""
+    return f"'{name}" if _NOT_TEXT.match(name) else name
+
+
+def beyond_the_record(report: Report) -> Iterator[str]:
+    """Say where a period reaches beyond what is stored. A report of months tells that by its column SINCE."""
+    if report.period is None:
+        return
+    if lacking := [shown_name(report, row) or row.namespace for row in report.rows if row.gaps]:
+        yield (
+            f"The period reaches beyond what is stored of {listed(lacking)}, so some figures are too low or unknown. "
+            "Older days, former hosts and replica hours are kept only as totals of whole months; use --month."
+        )
+    if (since := report.total.since) is not None and since > report.start:
+        late = [shown_name(report, row) or row.namespace for row in report.rows if (row.since or since) > report.start]
+        begins = moment(report.zone, since.replace(second=0))
+        yield f"The period begins before the record of {listed(late)}. All records have begun by {begins}."
+    if report.total.unrecorded:
+        yield _unrecorded_note(report)
 
 
 def as_json(report: Report) -> dict[str, object]:
-    rows = [{"namespace": row.namespace, "name": row.name, **_values(row)} for row in report.rows]
-    month = report.month.name if report.month else None
-    return {"month": month, "timezone": report.zone.name, "by": report.by, "rows": rows, "total": _values(report.total)}
+    rows = [{"namespace": row.namespace, "name": row.name, **_values(report, row)} for row in report.rows]
+    month, total = report.month.name if report.month else None, _values(report, report.total)
+    period = {"from": rfc3339(report.start), "to": rfc3339(report.end)} if report.period else {}
+    return {"month": month, **period, "timezone": report.zone.name, "by": report.by, "rows": rows, "total": total}
 
 
 def as_csv(report: Report) -> str:
     """Return the rows without their total, as RFC 4180 has them."""
     text = io.StringIO()
-    columns = ["namespace", "name", *_values(report.total)]
+    columns = ["namespace", "name", *_values(report, report.total)]
     # Programs read columns by position, so those of later releases follow the time zone.
     columns.insert(columns.index("partlyUtc") + 1, "timezone")
     writer = csv.DictWriter(text, columns)
     writer.writeheader()
     for row in report.rows:
-        namespace, name = (f"'{each}" if _NOT_TEXT.match(each) else each for each in (row.namespace, row.name))
-        writer.writerow({"namespace": namespace, "name": name, "timezone": report.zone.name, **_values(row)})
+        names = {"namespace": as_cell(row.namespace), "name": as_cell(row.name)}
+        writer.writerow({**names, "timezone": report.zone.name, **_values(report, row)})
     return text.getvalue()
 
 
@@ -98,11 +136,11 @@ def shown_name(report: Report, row: Row) -> str:
 
 
 def up_on_time(row: Row) -> str:
-    return _share_without(failed_starts(row.totals), row.starts)
+    return _UNKNOWN if Gap.LENDINGS in row.gaps else _share_without(failed_starts(row.totals), row.starts)
 
 
 def back_on_time(row: Row) -> str:
-    return _share_without(failed_returns(row.totals), row.returns)
+    return _UNKNOWN if Gap.LENDINGS in row.gaps else _share_without(failed_returns(row.totals), row.returns)
 
 
 def not_back_yet(row: Row) -> str:
@@ -113,7 +151,9 @@ def not_back_yet(row: Row) -> str:
 def hours_had(row: Row) -> str:
     """Say for how long a row was ready, and of how many hours that were offered if those are known."""
     totals = row.totals
-    if totals.lacking or not totals.offered_seconds:
+    if Gap.LENDINGS in row.gaps:
+        return f"At least {totals.ready_seconds / 3600:,.1f} h ready"
+    if totals.lacking or Gap.OFFERED in row.gaps or not totals.offered_seconds:
         return f"{totals.ready_seconds / 3600:,.1f} h ready"
     hours = f"{totals.ready_seconds / 3600:,.1f} h ready of {totals.offered_seconds / 3600:,.1f} h offered"
     if totals.unmanaged_seconds:
@@ -147,9 +187,11 @@ def faults(row: Row) -> str:
 
 def _as_far_as_known(row: Row, amount: int, text: str) -> str:
     """Mark a figure that an earlier release did not record for all of the time."""
-    if not row.totals.lacking:
-        return text
-    return f"{text}+" if amount else _UNKNOWN
+    return _at_least(amount, text) if row.totals.lacking else text
+
+
+def _at_least(amount: int, text: str) -> str:
+    return f"{text.removesuffix('+')}+" if amount else _UNKNOWN
 
 
 def _share_without(late: int, whole: int) -> str:
@@ -189,14 +231,15 @@ def _notes(report: Report) -> Iterator[str]:
         yield "A machine with several owners counts for each of them, and once in the total."
     if partly := sum(row.partly_utc for row in report.rows):
         yield f"Some figures of {count(partly, 'row')} are those of the month in UTC; see partlyUtc in -o json."
-    if total.unrecorded:
+    yield from beyond_the_record(report)
+    if total.unrecorded and report.period is None:
         yield _unrecorded_note(report)
 
 
 def _unrecorded_note(report: Report) -> str:
     total = report.total
     whose = f" of {count(total.unrecorded, 'machine')}" if total.unrecorded < total.objects else ""
-    month = f" for {report.month.name}" if report.month else ""
+    month = f" for {report.month.name}" if report.month else " for this period" * bool(report.period)
     begins = report.record_begins
     when = f"on {local(report.zone, begins):%Y-%m-%d}" if begins else "when the manager next updates the status"
     return f"No record{whose}{month}. The record begins {when}."
@@ -236,6 +279,16 @@ def _cells(row: Row, zone: Zone) -> dict[str, str]:
     }
     if row.first_since is None:
         return dict.fromkeys(cells, "-") | {"SINCE": "no record"}
+    for gap, heading, amount in (
+        (Gap.LENDINGS, "HOURS", totals.ready_seconds),
+        (Gap.LENDINGS, "ACTIVATIONS", totals.activations),
+        (Gap.OFFERED, "OFFERED", totals.offered_seconds),
+        (Gap.REPLICAS, "REPLICA HOURS", row.replica_seconds),
+    ):
+        if gap in row.gaps:
+            cells[heading] = _at_least(amount, cells[heading])
+    if Gap.LENDINGS in row.gaps:
+        cells |= {heading: f"{cells[heading]}+" for heading in ("LATE STARTS", "LATE BACK")}
     return cells | {"SINCE": f"{local(zone, row.first_since):%Y-%m-%d}"}
 
 
@@ -243,10 +296,12 @@ def _advice(enough: timedelta | None) -> str:
     return f"{enough // timedelta(minutes=1)}m" if enough else "-"
 
 
-def _values(row: Row) -> dict[str, object]:
+def _values(report: Report, row: Row) -> dict[str, object]:
     totals = row.totals
     known = row.since is not None and not totals.lacking
     share_back = row.back_on_time and round(row.back_on_time, 6)
+    has_windows = known and Gap.OFFERED not in row.gaps
+    is_complete = not row.gaps and not row.unrecorded and row.since == report.start
     return {
         "machines": row.objects,
         "withoutRecord": row.unrecorded,
@@ -259,7 +314,7 @@ def _values(row: Row) -> dict[str, object]:
         "onTime": share_back,
         "enoughLeadTimeSeconds": row.lead_time and int(row.lead_time.total_seconds()),
         "enoughReserveSeconds": row.reserve and int(row.reserve.total_seconds()),
-        "replicaHours": round(row.replica_seconds / 3600, 4),
+        "replicaHours": None if Gap.REPLICAS in row.gaps else round(row.replica_seconds / 3600, 4),
         "upOnTime": row.up_on_time and round(row.up_on_time, 6),
         "backOnTime": share_back,
         "minutesLate": round(totals.late_seconds / 60, 2),
@@ -272,6 +327,7 @@ def _values(row: Row) -> dict[str, object]:
         "unconfirmedHandbacks": unconfirmed_returns(totals),
         "silentHandbacks": totals.silent_handbacks,
         "briefStays": totals.brief_stays if known else None,
-        "hoursOffered": round(totals.offered_seconds / 3600, 4) if known else None,
-        "hoursWithoutManager": round(totals.unmanaged_seconds / 3600, 4) if known else None,
+        "hoursOffered": round(totals.offered_seconds / 3600, 4) if has_windows else None,
+        "hoursWithoutManager": round(totals.unmanaged_seconds / 3600, 4) if has_windows else None,
+        **({"complete": is_complete} if report.period else {}),
     }

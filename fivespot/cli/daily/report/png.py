@@ -17,7 +17,7 @@ from fivespot.views.report.rows import Report, Row
 from fivespot.views.wall_clock import local
 from fivespot.views.wording import count
 
-from .formats import back_on_time, faults, hours_had, not_back_yet, shown_name, up_on_time
+from .formats import back_on_time, faults, hours_had, not_back_yet, shown_name, time_covered, up_on_time
 
 _MAX_ROWS: Final = 60
 _MARGINS: Final = (1.9, 2.9, 1.4, 1.0)
@@ -72,7 +72,8 @@ def draw(report: Report) -> bytes:
     left, right, above, below = _MARGINS
     above += (len(headline) - 1) * SUBTITLE_LINE
     height = above + below + max(len(rows), 1) * _ROW_INCHES
-    return picture(f"Nights lent in {report.title}", "\n".join(headline), height, (left, right, above, below), paint)
+    title = f"Nights lent {time_covered(report.month or report.period, report.zone)}"
+    return picture(title, "\n".join(headline), height, (left, right, above, below), paint)
 
 
 def _in_lines(parts: Sequence[str]) -> list[str]:
@@ -123,7 +124,7 @@ def _frame(axes: Axes, report: Report, rows: Sequence[Row], days: Sequence[date]
     place = axes.get_yaxis_transform()
     for number, (row, name) in enumerate(zip(rows, axes.get_yticklabels(), strict=True)):
         hours = f"{row.totals.ready_seconds / 3600:,.0f} h" if row.since else "-"
-        if row.since and not row.totals.lacking:
+        if row.since and not row.totals.lacking and not row.gaps:
             hours = f"{row.totals.ready_seconds / 3600:,.0f} of {row.totals.offered_seconds / 3600:,.0f} h"
         axes.text(1.15, number, hours, transform=place, fontsize=8, va="center", ha="right", color=INK)
         words = _what_went_wrong(row) if row.since else "no record"

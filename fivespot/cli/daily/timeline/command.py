@@ -11,6 +11,7 @@ import click
 from fivespot.cli.shared.cluster.flags import ClusterFlags
 from fivespot.cli.shared.console import colours, echo_json, shows, write_file
 from fivespot.cli.shared.documents import STDIN
+from fivespot.cli.shared.period import read_period
 from fivespot.cli.shared.zones import read_zone
 from fivespot.forecast.schedules import ProviderKinds, followed_exchanges, listed, select, zone_name
 from fivespot.forecast.simulate import prepare
@@ -21,7 +22,6 @@ from fivespot.runtime.objects import rfc3339
 
 from .files import read_files
 from .live import read_live
-from .period import read_period
 from .report import TimelineInputs, TimelineReport
 from .samples import read_samples
 from .sets import warn_of_other_schedules, with_members

@@ -6,7 +6,7 @@ from datetime import UTC, date, datetime, timedelta
 
 import pytest
 
-from fivespot.cli.daily.timeline.period import read_period
+from fivespot.cli.shared.period import read_period
 from fivespot.cli.shared.zones import read_zone
 from fivespot.runtime import ConfigError
 from fivespot.schedule import load_zone

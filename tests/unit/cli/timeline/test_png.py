@@ -11,9 +11,9 @@ import pytest
 from click.testing import CliRunner
 from PIL import Image
 
-from fivespot.cli.daily.timeline.period import read_period
 from fivespot.cli.daily.timeline.png import MAX_DAYS, draw, size
 from fivespot.cli.main import cli
+from fivespot.cli.shared.period import read_period
 from fivespot.cli.shared.picture import DPI
 from fivespot.runtime import ConfigError
 from fivespot.schedule import load_zone

@@ -7,8 +7,8 @@ from datetime import UTC, datetime
 import click
 import pytest
 
-from fivespot.cli.daily.timeline.period import read_period
 from fivespot.cli.daily.timeline.text import ASCII, UNICODE, Marks, render
+from fivespot.cli.shared.period import read_period
 from fivespot.forecast.forecast import Period
 from fivespot.schedule import load_zone
 from unit.cli.timeline.samples import NIGHT, OFFICE, Json, forecast, manual, simulate, timebased

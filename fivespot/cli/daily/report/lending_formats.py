@@ -1,0 +1,115 @@
+"""The list of lendings as a table, JSON or CSV."""
+
+from __future__ import annotations
+
+import csv
+import io
+import math
+from collections.abc import Iterator
+from datetime import datetime
+from typing import Final
+
+from fivespot.cli.shared.console import fitted_table, table
+from fivespot.cli.shared.zones import moment
+from fivespot.runtime.objects import rfc3339
+from fivespot.schedule import Zone
+from fivespot.views.report.lendings import Lending, Lendings, Outcome
+from fivespot.views.report.months import Month
+from fivespot.views.wording import listed
+
+from .formats import as_cell, page, time_covered
+
+_FIELDS: Final = (
+    "namespace",
+    "name",
+    "start",
+    "ready",
+    "deadline",
+    "back",
+    "confirmed",
+    "outcome",
+    "secondsLate",
+    "recorded",
+)
+_WORDS: Final = {
+    Outcome.ON_TIME: "on time",
+    Outcome.LATE: "late",
+    Outcome.NOT_CONFIRMED: "not confirmed",
+    Outcome.UNREACHABLE: "unreachable",
+    Outcome.NOT_SEEN_BACK: "not seen back",
+    Outcome.NEVER_READY: "never came up",
+    Outcome.NOT_BACK_YET: "not back yet",
+    Outcome.IN_PROGRESS: "in progress",
+}
+
+
+def as_text(found: Lendings, zone: Zone, *, all_namespaces: bool, width: int | None = None) -> str:
+    """Return the table, with notes on what is not stored."""
+    lines = [["NAMESPACE", "MACHINE", "START", "DEADLINE", "BACK", "CONFIRMED", "OUTCOME"]]
+    lines += ([row.namespace, row.name, *_cells(row, zone)] for row in found.rows)
+    lines = [line[not all_namespaces :] for line in lines]
+    shown = fitted_table(lines, width, names=2 + all_namespaces) if width else table(lines)
+    notes = list(beyond_the_record(found, zone, all_namespaces=all_namespaces))
+    if not all(row.recorded for row in found.rows):
+        notes.append("? marks what is not stored. Deadlines and receipts are kept only for the latest hand-backs.")
+    title = f"Lendings {time_covered(found.chosen, zone)}"
+    return page(title, shown if found.rows else "No lending of that time is stored.\n", notes, width)
+
+
+def as_json(found: Lendings, zone: Zone) -> dict[str, object]:
+    chosen = found.chosen
+    return {
+        "month": chosen.name if isinstance(chosen, Month) else None,
+        "from": chosen and rfc3339(chosen.start),
+        "to": chosen and rfc3339(chosen.end),
+        "timezone": zone.name,
+        "complete": not found.shortfalls,
+        "incomplete": [
+            {"namespace": namespace, "name": name, "completeFrom": since and rfc3339(since)}
+            for namespace, name, since in found.shortfalls
+        ],
+        "lendings": [_values(row) for row in found.rows],
+    }
+
+
+def as_csv(found: Lendings) -> str:
+    """Return the rows as RFC 4180 has them."""
+    text = io.StringIO()
+    writer = csv.DictWriter(text, _FIELDS)
+    writer.writeheader()
+    for row in found.rows:
+        writer.writerow(_values(row) | {"namespace": as_cell(row.namespace), "name": as_cell(row.name)})
+    return text.getvalue()
+
+
+def beyond_the_record(found: Lendings, zone: Zone, *, all_namespaces: bool) -> Iterator[str]:
+    """Say for which objects the list may lack lendings."""
+    partial: list[str] = []
+    absent: list[str] = []
+    for namespace, name, since in found.shortfalls:
+        (absent if since is None else partial).append(f"{namespace}/{name}" if all_namespaces else name)
+    if partial:
+        complete_from = max(each.complete_from for each in found.shortfalls if each.complete_from is not None)
+        yield (
+            f"The period reaches beyond what is stored of {listed(partial)}. "
+            f"Lendings before {moment(zone, complete_from)} may be missing."
+        )
+    if absent:
+        yield f"No single lendings are stored of {listed(absent)}."
+
+
+def _cells(row: Lending, zone: Zone) -> list[str]:
+    missing = "-" if row.recorded else "?"
+
+    def shown(instant: datetime | None) -> str:
+        return missing if instant is None else moment(zone, instant)
+
+    confirmed = {True: "yes", False: "no", None: missing}[row.confirmed]
+    late = f" by {math.ceil(row.late_seconds / 60)} min" if row.late_seconds else ""
+    return [shown(row.start), shown(row.deadline), shown(row.back), confirmed, _WORDS[row.outcome] + late]
+
+
+def _values(row: Lending) -> dict[str, object]:
+    times = (instant and rfc3339(instant) for instant in (row.start, row.ready, row.deadline, row.back))
+    values = (row.namespace, row.name, *times, row.confirmed, row.outcome.value, row.late_seconds, row.recorded)
+    return dict(zip(_FIELDS, values, strict=True))
