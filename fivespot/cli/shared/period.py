@@ -20,7 +20,7 @@ LONGEST: Final = timedelta(days=3660)
 _RELATIVE = re.compile(r"([+-])(?=[0-9.])(?:([0-9]{1,6})w)?(?:([0-9]{1,6})d)?([0-9.].*)?", re.ASCII)
 _FORMS: Final = (
     "write an instant such as 2027-03-28T01:00:00Z, a local date or time such as 2027-03-28 or 2027-03-28T02:30, a "
-    'time such as 17:00 or "fri 17:00", now, or a distance such as +7d or +1h30m (s, m, h, d or w)'
+    'time such as 17:00 or "fri 17:00", now, or a distance such as -7d or +1h30m (s, m, h, d or w)'
 )
 
 

@@ -51,7 +51,10 @@ def as_text(found: Lendings, zone: Zone, *, all_namespaces: bool, width: int | N
     shown = fitted_table(lines, width, names=2 + all_namespaces) if width else table(lines)
     notes = list(beyond_the_record(found, zone, all_namespaces=all_namespaces))
     if not all(row.recorded for row in found.rows):
-        notes.append("? marks what is not stored. Deadlines and receipts are kept only for the latest hand-backs.")
+        notes.append(
+            "? marks what is not stored. Deadlines and receipts are kept only for the latest hand-backs, "
+            "and releases up to 0.11.0 kept none."
+        )
     title = f"Lendings {time_covered(found.chosen, zone)}"
     return page(title, shown if found.rows else "No lending of that time is stored.\n", notes, width)
 
