@@ -30,6 +30,7 @@ from .problems import (
     Code,
     Problem,
     Severity,
+    failing_request,
     lacks_target,
     problems_of,
     problems_of_set,
@@ -177,6 +178,7 @@ class Health(NamedTuple):
     :param guard: ``status.host`` of a guarded Machine, unless its join broke off.
     :param teardown_due: when a Machine that is being removed from a server without jobs has stayed too long.
     :param replaced_unreachable: its last Machine was replaced while the server was unreachable, and no other is ready.
+    :param failing: a request of the manager that has failed. :meth:`at` makes it a problem unless it may be a blip.
     """
 
     state: State
@@ -192,10 +194,14 @@ class Health(NamedTuple):
     guard: HostStatus | None = None
     teardown_due: datetime | None = None
     replaced_unreachable: bool = False
+    failing: Problem | None = None
 
     def at(self, now: datetime, schedule: Announced | None) -> Health:
         """Add the problems that only a clock shows. The grade stays, because the health checks have no clock."""
         health = self.with_problem(self.awaited.missed(schedule, now))
+        if (failing := self.failing) is not None:
+            has_lasted = failing.since is None or failing.since < now - REPORT_TIMEOUT
+            health = health.with_problem(failing if has_lasted or self.problem(Code.FAILED) else None)
         if (due := self.teardown_due) is not None and due <= now and not self.late_back:
             health = health.with_problem(Problem(Code.LATE, TEARDOWN_OVERDUE, describe_teardown(due), due))
         if self.deadline.gone_by is None or self.late_back:
@@ -318,6 +324,11 @@ class Health(NamedTuple):
         return schedule if missing else self.problem(Code.NOT_LAUNCHABLE)
 
     @property
+    def request_fails(self) -> bool:
+        """Whether a request of the manager keeps failing."""
+        return any(each.of_request for each in self.problems)
+
+    @property
     def late(self) -> bool:
         return self.problem(Code.LATE) is not None
 
@@ -366,6 +377,7 @@ def health_of(status: Status, generation: int) -> Health:
         guard=host if host and host.guarded and (status.node or not host.unconfirmed_reason) else None,
         teardown_due=teardown,
         replaced_unreachable=_replaced_unreachable(status),
+        failing=failing_request(status),
     )
 
 

@@ -38,6 +38,8 @@ REMARKS: Final = (
 )
 """The reasons in a set's ``status.trouble`` for a host that works as it is."""
 _NOT_CONFIRMED: Final = (Reason.NO_RECEIPT, Reason.NODE_NOT_READY, Reason.HOST_SILENT)
+WILL_BE_RETRIED: Final = "will be retried: "
+"""Begins the message of a request that has failed."""
 SCHEDULE_FAILS: Final = (PROVIDER_NOT_READY, PROVIDER_UNREADABLE)
 SCHEDULE_MISSING: Final = (PROVIDER_CRD_NOT_INSTALLED, PROVIDER_NOT_FOUND, STATUS_ACTIVE_MISSING)
 
@@ -89,6 +91,7 @@ class Problem(NamedTuple):
     :param lasting: only a person can end it, although its reason usually passes by itself.
     :param guard_knew: no manager has reported on a deadline, but the guard knew it and should have freed the server.
     :param join_error: the kind of error with which a join has failed, if the provider's error is a known one.
+    :param of_request: it is about a request of the manager that keeps failing.
     """
 
     code: Code
@@ -98,6 +101,7 @@ class Problem(NamedTuple):
     lasting: bool = False
     guard_knew: bool = False
     join_error: JoinError | None = None
+    of_request: bool = False
 
     @property
     def severity(self) -> Severity:
@@ -194,6 +198,16 @@ def _failure(status: Status) -> Iterator[Problem]:
         # Reconciling is read, because the reason of Ready names the schedule's problem while it has one.
         cause = status.condition(ConditionType.RECONCILING) or status.condition(ConditionType.READY)
         yield Problem(Code.FAILED, cause.reason, status.message, cause.since)
+
+
+def failing_request(status: Status) -> Problem | None:
+    """Return the problem that a request of the manager is, once it has been failing for some time."""
+    if not status.request_fails:
+        return None
+    since, error = status.failing_since, status.message.removeprefix(WILL_BE_RETRIED)
+    fails = "is failing" if since is None else f"has been failing since {rfc3339(since)}"
+    message = f"a request of the manager {fails}: {error}"
+    return Problem(Code.FAILED, status.message_reason, message, since, of_request=True)
 
 
 def _from(code: Code, condition: StatedCondition) -> Problem:

@@ -29,6 +29,7 @@ _BLOCKED: Final[dict[str, str]] = {
     Blocker.MANAGER: "The program that lends and returns servers is not working.",
     Blocker.SCHEDULE: "The timetable for lending is not being followed.",
     Blocker.CLUSTER_API: "The cluster cannot take in or release servers at the moment.",
+    Blocker.API_SERVER: "The cluster does not accept the step that is due.",
     Blocker.SERVER: "The server does not respond to the cluster as it should.",
     Blocker.DUPLICATE: "The server is listed twice for the same hours.",
 }
@@ -160,7 +161,7 @@ def _standing(server: _Server, holder: MachineRow) -> Standing:
         return _yours(server, holder)
     lacks_machine = holder.phase == Phase.PENDING and holder.state == "starting"
     is_in_doubt = server.own.unconfirmed or server.own.doubts_return
-    is_cluster_at_work = blocker in ("", Blocker.SERVER)
+    is_cluster_at_work = blocker in ("", Blocker.SERVER, Blocker.API_SERVER)
     if (holder.not_joined or lacks_machine) and not is_in_doubt and is_cluster_at_work:
         return _not_joined(holder)
     return _away(server, holder)

@@ -27,6 +27,13 @@ class Leaders(NamedTuple):
     manager_left: datetime | None = None
     cluster_api_left: datetime | None = None
 
+    @property
+    def left_together(self) -> bool:
+        """Whether both lapsed at once, as they do when etcd is full. No status can be written to tell of that."""
+        if self.manager_left is None or self.cluster_api_left is None:
+            return False
+        return abs(self.manager_left - self.cluster_api_left) < REPORT_TIMEOUT
+
 
 NO_LAPSE: Final = Leaders()
 

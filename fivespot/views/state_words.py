@@ -38,6 +38,13 @@ def state_word(status: Status, health: Health, orders: Orders, now: datetime | N
     if place in _MOVING and blocker is Blocker.SCHEDULE:
         # The manager is the controller of most schedules, so the join or the drain may be long over.
         return Whereabouts.UNKNOWN
+    if (
+        place is Whereabouts.RETURNING
+        and blocker is Blocker.API_SERVER
+        and status.ready
+        and not status.machine_deleting
+    ):
+        return Whereabouts.LENT
     is_cut_off = blocker is Blocker.SERVER and health.problem(Code.BLOCKED) is not None
     cannot_start = health.problem(Code.FAILED) or (not status.has_machine and health.problem(Code.NOT_LAUNCHABLE))
     fails = late is not None or is_cut_off or cannot_start or cannot_scale(status)

@@ -158,7 +158,8 @@ def _handback_alert(server: WatchedServer, health: Health, now: datetime) -> Ale
     if due is None or due > now:
         # A shutdown without a deadline, or a booking that status does not know of, is late since the problem began.
         due = late.since
-    return Alert(NotificationKind.LATE, server.machine_uid, address, late.message, due)
+    detail = "; ".join([late.message, *(each.message for each in health.problems if each.of_request)])
+    return Alert(NotificationKind.LATE, server.machine_uid, address, detail, due)
 
 
 def _manager_away_alert(server: WatchedServer, now: datetime) -> Alert | None:

@@ -9,6 +9,7 @@ const BLOCKED_BY = {
   [BLOCKER.manager]: "no manager acts",
   [BLOCKER.schedule]: "the schedule is overdue",
   [BLOCKER.clusterApi]: "Cluster API does not act",
+  [BLOCKER.apiServer]: "a request of the manager keeps failing",
   [BLOCKER.server]: "the server does not respond",
   [BLOCKER.duplicate]: "the server is listed twice",
 };

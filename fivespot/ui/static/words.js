@@ -22,6 +22,7 @@ export const BLOCKER = {
   manager: "NotReported",
   schedule: "ScheduleOverdue",
   clusterApi: "ClusterAPIIdle",
+  apiServer: "RequestFailing",
   server: "ServerCutOff",
   duplicate: "SameInfrastructure",
 };

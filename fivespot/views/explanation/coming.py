@@ -11,7 +11,7 @@ from collections.abc import Iterator
 from dataclasses import replace
 from datetime import datetime
 
-from fivespot.api import ConditionType, Phase, Reason
+from fivespot.api import ConditionType, Reason
 from fivespot.contract import Resolved, Unresolved
 from fivespot.contract.durations import length
 from fivespot.contract.reclaim import Reclaim
@@ -36,6 +36,9 @@ def coming(evaluated: Evaluated, facts: Circumstances) -> list[Fact]:
     frozen = evaluated.forecast.decision_at(snapshot.now).freezes
     if not frozen and not facts.stuck:
         events += _grace_events(facts) if facts.status.next_cleanup is not None else _timer_events(evaluated)
+    if facts.blocker is Blocker.API_SERVER:
+        retry = "the step is retried within 5 min, or at once if something changes that could help"
+        events.append(Fact(Claim.REMARK, words=retry))
     if not frozen and evaluated.plan.want.by_schedule:
         events += _schedule_events(evaluated, facts)
     if not facts.stuck:
@@ -62,9 +65,6 @@ def _timer_events(evaluated: Evaluated) -> Iterator[Fact]:
         yield Fact(Claim.REMARK, words="it is lent as soon as the administrator's limits allow it")
     elif plan.reason == "ReplacementDelayed" and plan.wake is not None:
         yield Fact(Claim.REMARK, plan.wake, f"replacement {plan.replaced.count} is created", minor=True)
-    elif evaluated.remembered and plan.phase is Phase.ERROR:
-        retry = "the step is retried within 5 min, or at once if something changes that could help"
-        yield Fact(Claim.REMARK, words=retry)
     elif snapshot.head.deleting and not plan.overdue and not snapshot.stored.kept_for:
         warning = "the deletion has taken too long: a Warning is sent"
         yield Fact(Claim.REMARK, deletion_limit(snapshot), warning, minor=True)

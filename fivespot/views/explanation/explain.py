@@ -242,7 +242,9 @@ def _merged_health(evaluated: Evaluated) -> Health:
         still_late = each.code is Code.LATE and (fresh.late or not fresh.settled) and not is_free_now
         still_fails = each.reason == Reason.PROVISIONING_STALLED and fresh.state is State.GRACE
         is_unseen = sees_less and each.code in (Code.FAILED, Code.NOT_LAUNCHABLE)
-        needs_report = each.code in (Code.AT_RISK, Code.OUT_OF_DATE, Code.BLOCKED)
+        needs_report = each.code in (Code.AT_RISK, Code.OUT_OF_DATE, Code.BLOCKED) or (
+            each.of_request and reported.current
+        )
         if read_failed or is_unseen or still_late or still_fails or needs_report:
             by_code[each.code] = each
     if evaluated.unattended:

@@ -212,7 +212,8 @@ def _joining(facts: Circumstances, health: Health) -> Fact:
     if not facts.running and status.message_reason == Reason.WAITING_FOR_SERVER:
         return Fact(Claim.WAITS_FOR_SERVER)
     has_failed = health.problem(Code.FAILED) is not None
-    if not (facts.running or has_failed) or facts.blocker is Blocker.CLUSTER_API:
+    join_has_begun = facts.running or (has_failed and not health.request_fails)
+    if not join_has_begun or facts.blocker is Blocker.CLUSTER_API:
         return Fact(Claim.WAITS_TO_JOIN, since)
     return Fact(Claim.FAILS_TO_JOIN if late is not None or has_failed else Claim.JOINING, since)
 
@@ -285,6 +286,9 @@ def _describe(facts: Circumstances, health: Health, problem: Problem, place: Whe
         yield Fact(Claim.PROBLEM, words="an earlier hand-back is not confirmed")
     if problem.code is Code.LATE and problem.reason != TEARDOWN_OVERDUE:
         yield from _cause_of_lateness(facts, health, problem)
+    elif problem.of_request:
+        yield Fact(Claim.BLOCKED, words=problem.message)
+        yield from _what_the_guard_does(facts, health) if facts.blocker is Blocker.API_SERVER else ()
     elif problem.code is Code.AT_RISK and health.problem(Code.HELD):
         yield from _delaying_hold(facts, health)
     elif problem.code is Code.NOT_LAUNCHABLE and health.lent:

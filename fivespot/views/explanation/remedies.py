@@ -15,7 +15,6 @@ from collections.abc import Iterator
 from typing import Final
 
 from fivespot.api import ConditionType, Phase, Reason, names
-from fivespot.api.names import RefusalCode
 from fivespot.contract import (
     PROVIDER_CRD_NOT_INSTALLED,
     PROVIDER_NOT_FOUND,
@@ -37,7 +36,7 @@ from fivespot.lending.status import mapping_at
 from fivespot.providers.shipped import SHIPPED
 from fivespot.runtime import GroupKind
 from fivespot.views.blockers import Blocker
-from fivespot.views.explanation.blocker_remedies import SEE_MANAGER, blocker_remedies
+from fivespot.views.explanation.blocker_remedies import SEE_MANAGER, SERVICE_ACCOUNT, blocker_remedies, refusal_remedies
 from fivespot.views.explanation.control_remedies import control_remedies
 from fivespot.views.explanation.judge import Evaluated
 from fivespot.views.explanation.live import Unread
@@ -52,7 +51,6 @@ _KILL: Final = """--type=merge -p '{"spec":{"killSwitch":true}}'"""
 _SURVIVES_FLUX: Final = " --field-manager=emergency"
 """Flux removes every field that kubectl has set under its own name."""
 _APPLY: Final = "kubectl apply --server-side -f -"
-_SERVICE_ACCOUNT: Final = f"system:serviceaccount:{names.SYSTEM_NAMESPACE}:5spot-controller"
 _FAULTS_OF_SPEC: Final = (
     Reason.VERSION_INVALID,
     Reason.UNKNOWN_FIELDS,
@@ -82,12 +80,12 @@ def remedies(evaluated: Evaluated, health: Health, blocker: Blocker | None, user
     if not evaluated.snapshot.head.deleting:
         yield from solving(_for_failing_schedule(evaluated), Code.NO_VERDICT, Code.AT_RISK, Code.OUT_OF_DATE)
     yield from solving(_for_failed_creation(evaluated), Code.FAILED, Code.NOT_LAUNCHABLE)
-    if blocker not in (Blocker.MANAGER, Blocker.CLUSTER_API):
+    if blocker not in (Blocker.MANAGER, Blocker.CLUSTER_API, Blocker.API_SERVER):
         yield from solving(_for_stalled_provider(evaluated, health), Code.FAILED, Code.LATE)
         yield from solving((*_for_slow_machine(evaluated), *_for_late_machine(evaluated)), Code.LATE)
     yield from solving(_for_unlaunchable_machine(evaluated), Code.NOT_LAUNCHABLE, Code.UNKNOWN_FIELDS, Code.FAILED)
     yield from solving(_for_missed_start(evaluated), Code.START_MISSED)
-    if blocker is not Blocker.MANAGER:
+    if blocker not in (Blocker.MANAGER, Blocker.API_SERVER):
         yield from _for_inactive_controller(evaluated)
 
 
@@ -184,8 +182,8 @@ def _for_failed_creation(evaluated: Evaluated) -> Iterator[Remedy]:
         yield edit_spec("EditSpec", "correct its spec", snapshot.head)
     if plan.phase is Phase.ERROR and plan.want is Want.ACTIVE:
         yield from _name_conflicts_and_unusable_kinds(evaluated)
-    if evaluated.remembered and plan.phase is Phase.ERROR:
-        yield from _for_refused_request(evaluated, plan.reason)
+    if evaluated.remembered and plan.phase is Phase.ERROR and not evaluated.reported_health.request_fails:
+        yield from refusal_remedies(evaluated, plan.reason)
 
 
 def _for_slow_machine(evaluated: Evaluated) -> Iterator[Remedy]:
@@ -300,7 +298,7 @@ def _for_unlaunchable_machine(evaluated: Evaluated) -> Iterator[Remedy]:
         )
     elif evaluated.plan.phase is not Phase.ERROR:
         yield from _name_conflicts_and_unusable_kinds(evaluated)
-        yield from _for_refused_request(evaluated, launch.reason)
+        yield from refusal_remedies(evaluated, launch.reason)
 
 
 def _name_conflicts_and_unusable_kinds(evaluated: Evaluated) -> Iterator[Remedy]:
@@ -337,33 +335,6 @@ def _name_conflicts_and_unusable_kinds(evaluated: Evaluated) -> Iterator[Remedy]
             )
 
 
-def _for_refused_request(evaluated: Evaluated, reason: str) -> Iterator[Remedy]:
-    """Yield the remedy for a request that the API server refused."""
-    namespace = evaluated.snapshot.head.namespace
-    code, verb, resource = evaluated.status.refusal or ("", "", "")
-    if code == RefusalCode.MISSING_RIGHT:
-        yield Remedy(
-            "CheckControllerRight",
-            "give the controller the right that it lacks, and check it",
-            f"kubectl auth can-i {verb} {resource} -n {namespace} --as={_SERVICE_ACCOUNT}",
-        )
-    elif code == RefusalCode.QUOTA:
-        yield Remedy(
-            "DescribeQuota", "look at the quota that is exceeded", f"kubectl -n {namespace} describe resourcequota"
-        )
-    elif code in (RefusalCode.ADMISSION_RULE, RefusalCode.CHANGE_REFUSED):
-        rules = "validatingadmissionpolicies,validatingwebhookconfigurations,mutatingwebhookconfigurations"
-        yield Remedy("ListAdmissionRules", "find the admission rule that refuses it", f"kubectl get {rules}")
-    elif reason == Reason.NODE_TAINTS_UNSUPPORTED:
-        yield Remedy(
-            "CheckFeatureGates",
-            "check the feature gates of Cluster API, which does not take taints",
-            "kubectl -n capi-system describe deployment capi-controller-manager",
-        )
-    elif code == RefusalCode.INVALID_SPEC:
-        yield edit_spec("EditSpec", "correct its spec", evaluated.snapshot.head)
-
-
 def _for_inactive_controller(evaluated: Evaluated) -> Iterator[Remedy]:
     """Yield remedies for a controller that does not act on the current objects."""
     snapshot, stored = evaluated.snapshot, evaluated.snapshot.stored
@@ -373,7 +344,7 @@ def _for_inactive_controller(evaluated: Evaluated) -> Iterator[Remedy]:
         yield Remedy(
             "CheckControllerRight",
             "check that the controller may read the schedule",
-            f"kubectl auth can-i list {resource} -n {snapshot.head.namespace} --as={_SERVICE_ACCOUNT}",
+            f"kubectl auth can-i list {resource} -n {snapshot.head.namespace} --as={SERVICE_ACCOUNT}",
             solves=(Code.NO_VERDICT, Code.AT_RISK),
         )
     waits = bool(evaluated.plan.steps) and not evaluated.remembered

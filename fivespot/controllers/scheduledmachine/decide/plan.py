@@ -148,6 +148,7 @@ class Plan(msgspec.Struct, frozen=True):
     :param undecided: nothing could be concluded about the machine; status keeps its last known state.
     :param why_waiting: the reason why a quiet plan waits.
     :param refused: the request whose refusal phase Error reports.
+    :param failed: a request has failed, and will be retried.
     :param nothing_left: the Machine and its bootstrap and infrastructure objects are all gone.
     :param replaced: the count of replaced Machines; ``replacement`` is the reason if this plan adds one.
     """
@@ -181,3 +182,4 @@ class Plan(msgspec.Struct, frozen=True):
     undecided: bool = False
     why_waiting: str = ""
     refused: RefusedRequest | None = None
+    failed: bool = False

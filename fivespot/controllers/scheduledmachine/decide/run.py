@@ -11,6 +11,7 @@ from enum import Enum
 import msgspec
 
 from fivespot.api import Phase, Reason
+from fivespot.lending.problems import WILL_BE_RETRIED
 from fivespot.runtime import ConflictError, FivespotError, ForbiddenError, Object
 from fivespot.runtime.errors import StaleReadError
 from fivespot.runtime.objects import replace
@@ -148,12 +149,12 @@ def error_words(error: Exception) -> str:
 
 def after_failure(snapshot: Snapshot, plan: Plan, error: Exception) -> Plan:
     """Return the plan after a failure ended it early; the snapshot includes what was done until then."""
-    message = f"will be retried: {error_words(error)}"
+    message = f"{WILL_BE_RETRIED}{error_words(error)}"
     if plan.ask is not None or plan.quiet:
         verdict, want = plan.verdict, plan.want
         # Only a person can grant a right; other failures may be transient.
         failed = undecided(snapshot, verdict, want, message, stalled=isinstance(error, ForbiddenError))
-        return replace(failed, events=plan.events, overdue=plan.overdue, wake=plan.wake, repeated=True)
+        return replace(failed, events=plan.events, overdue=plan.overdue, wake=plan.wake, repeated=True, failed=True)
     if snapshot.head.deleting:
         plan = overdue(snapshot, plan)
     phase, reason = plan.phase, plan.reason
@@ -173,6 +174,7 @@ def after_failure(snapshot: Snapshot, plan: Plan, error: Exception) -> Plan:
         message=message,
         settled=False,
         repeated=True,
+        failed=True,
         machine=snapshot.machine,
         bootstrap=child_in(snapshot, ChildRole.BOOTSTRAP),
         infrastructure=child_in(snapshot, ChildRole.INFRASTRUCTURE),

@@ -76,6 +76,7 @@ class StoredStatus(msgspec.Struct, frozen=True):
     start_requested: datetime | None = None
     handback_close: datetime | None = None
     handback_start: datetime | None = None
+    failing_since: datetime | None = None
     missed_windows: int = 0
     unwritten_want: str = ""
     host: Host = NO_EVIDENCE
@@ -250,6 +251,7 @@ def read_stored_status(body: Mapping[str, Any]) -> StoredStatus:
         start_requested=read_instant(status["startRequestedTime"]) if "startRequestedTime" in status else None,
         handback_close=read_instant(status["handbackClose"]) if "handbackClose" in status else None,
         handback_start=read_instant(status["handbackStart"]) if "handbackStart" in status else None,
+        failing_since=read_instant(status.get("requestFailingSince")),
         missed_windows=_read_missed_windows(status),
     )
     if stored.start_requested is None and _awaits_node(stored):
