@@ -18,9 +18,9 @@ from typing import Final, NamedTuple
 from fivespot.forecast.forecast import Period
 from fivespot.forecast.situation import Situation
 from fivespot.lending.bookings import first_booking
-from fivespot.lending.control_inputs import ExternalControls, evaluate_controls
 from fivespot.lending.controls import ControlDecision, Want
 from fivespot.lending.deadline import DeadlineCause, DeadlineTerms, booking_terms, planned_deadline
+from fivespot.lending.inputs import ExternalControls, evaluate_controls
 from fivespot.runtime.objects import replace
 
 FOREVER: Final = datetime(9000, 1, 1, tzinfo=UTC)

@@ -68,7 +68,7 @@ class StopTimeEffect(Enum):
 
 
 class Controls(msgspec.Struct, frozen=True, gc=False, kw_only=True):
-    """The state of every control. Only :func:`.control_inputs.evaluate_controls` builds it.
+    """The state of every control. Only :func:`.inputs.evaluate_controls` builds it.
 
     :param at_once: a reclaim of the server asks for no grace.
     :param booked: a booking of the server is about to begin.

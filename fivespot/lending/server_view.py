@@ -29,10 +29,10 @@ from fivespot.contract.reclaim import Reclaim
 from fivespot.runtime.objects import Head, Key, Object, rfc3339
 
 from .bookings import first_booking
-from .control_inputs import OwnControls, Switches, evaluate_controls, read_own_controls, read_switches, with_host
 from .controls import ControlDecision
 from .former_names import booked_servers, is_leaving
 from .host_status import HostStatus, UnconfirmedHandback
+from .inputs import OwnControls, Switches, evaluate_controls, read_own_controls, read_switches, with_host
 from .servers import Server, acknowledges_shared_address, read_server, server_of, with_addresses
 from .status import Status, mapping_at
 

@@ -16,7 +16,7 @@ from itertools import count
 from typing import Final, NamedTuple
 
 from fivespot.forecast.situation import Situation, situation_of
-from fivespot.lending.control_inputs import OwnControls
+from fivespot.lending.inputs import OwnControls
 from fivespot.lending.kinds import MACHINES
 from fivespot.lending.server_view import ServerBinding, Servers
 from fivespot.runtime import Clock, Object

@@ -11,10 +11,10 @@ from typing import Final, NamedTuple
 
 from fivespot.api import names
 from fivespot.lending.health import REPORT_TIMEOUT
+from fivespot.lending.inputs import last_edit
 from fivespot.lending.status import read_instant, value_at
 from fivespot.runtime import Client, FivespotError, Key, Object
 from fivespot.runtime.resources import LEASES
-from fivespot.views.orders import last_edit
 
 MANAGER_LEASE: Final = Key(names.SYSTEM_NAMESPACE, names.LEADER_LEASE)
 CLUSTER_API_LEASE: Final = Key("capi-system", "controller-leader-election-capi")

@@ -11,10 +11,10 @@ from fivespot.api.names import CapacityCondition
 from fivespot.contract.late import HANDBACK_OVERDUE
 from fivespot.lending.deadline import booking_terms
 from fivespot.lending.health import REPORT_TIMEOUT, Health, State
+from fivespot.lending.inputs import LendingInputs
 from fivespot.lending.problems import Code
 from fivespot.lending.status import Status
 from fivespot.views.blockers import Blocker, blocker_of, guard_stop_times
-from fivespot.views.orders import Orders
 from fivespot.views.whereabouts import Whereabouts, whereabouts
 
 LATE: Final = "late"
@@ -24,12 +24,12 @@ WITHOUT_CLUSTER_API: Final = "without Cluster API"
 _MOVING: Final = (Whereabouts.JOINING, Whereabouts.RETURNING)
 
 
-def state_word(status: Status, health: Health, orders: Orders, now: datetime | None) -> str:
+def state_word(status: Status, health: Health, inputs: LendingInputs, now: datetime | None) -> str:
     """Return where a server is, unless it is late, or nobody moves it or reports on it."""
     place, blocker = whereabouts(status, health), blocker_of(status, health)
     late = health.problem(Code.LATE)
     if late is not None and health.late_back and not late.guard_knew:
-        return place if now is not None and drains_on_short_notice(status, health, orders, now) else LATE
+        return place if now is not None and drains_on_short_notice(status, health, inputs, now) else LATE
     if blocker is Blocker.MANAGER:
         return WITHOUT_MANAGER
     may_be_moving = place in (*_MOVING, Whereabouts.USED_BY_OTHER)
@@ -63,14 +63,14 @@ def _guard_may_have_acted(status: Status, health: Health, now: datetime | None) 
     return health.lent and now is not None and any(stop <= now for stop in stops)
 
 
-def drains_on_short_notice(status: Status, health: Health, orders: Orders, now: datetime) -> bool:
+def drains_on_short_notice(status: Status, health: Health, inputs: LendingInputs, now: datetime) -> bool:
     """Whether a server is past its deadline only because that came unannounced, and its drain takes its course."""
     late, deadline, begun = health.problem(Code.LATE), status.handback_deadline, status.shutdown_requested
     if late is None or late.reason != HANDBACK_OVERDUE or deadline is None or begun is None:
         return False
     hindered = blocker_of(status, health) or health.problem(Code.FAILED) or health.problem(Code.HELD)
-    unannounced = orders.terms.last_timely_start(deadline) < begun <= deadline + REPORT_TIMEOUT
-    expected = orders.terms.drain_end(deadline, begun) + booking_terms(orders.terms.handback).reserve
+    unannounced = inputs.terms.last_timely_start(deadline) < begun <= deadline + REPORT_TIMEOUT
+    expected = inputs.terms.drain_end(deadline, begun) + booking_terms(inputs.terms.handback).reserve
     return health.state is State.DRAINING and not hindered and unannounced and now < expected
 
 

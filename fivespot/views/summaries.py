@@ -14,23 +14,21 @@ from typing import Any, Final
 
 from fivespot.api import ConditionType, Phase, Reason, names
 from fivespot.contract import Resolved, read_provider
-from fivespot.contract.reclaim import Reclaim, deciding, with_emergency
+from fivespot.contract.reclaim import Reclaim, deciding
 from fivespot.lending.causes import grouped
 from fivespot.lending.controls import Want
 from fivespot.lending.former_names import is_leaving
 from fivespot.lending.health import REPORT_TIMEOUT, Announced, Health, health_of
+from fivespot.lending.inputs import LendingInputs, last_edit, read_inputs
 from fivespot.lending.kinds import MACHINES, Children, LendableKind, ScheduleId
 from fivespot.lending.owners import Owners, owners_of
-from fivespot.lending.pause import Pause, read_pause
 from fivespot.lending.problems import Code, Problem
-from fivespot.lending.servers import Server, server_of
 from fivespot.lending.set_counts import describe_changes
-from fivespot.lending.status import Status, items_at, mapping_at, read_instant, text_at, value_at
+from fivespot.lending.status import Status, items_at, mapping_at, read_instant, text_at
 from fivespot.runtime import Key, Object
 from fivespot.runtime.objects import group_of, rfc3339
 from fivespot.views.blockers import FaultBelow, Surroundings, health_at, stale_schedule
 from fivespot.views.facts import Claim, Fact
-from fivespot.views.orders import Orders, last_edit, read_orders
 from fivespot.views.plain_words import plain
 from fivespot.views.schedule_warnings import own_warnings, schedule_warnings, warnings_for_machines
 from fivespot.views.shown_problems import (
@@ -178,10 +176,8 @@ def _references(value: object, namespace: str, depth: int) -> Iterator[ScheduleI
 class LendingSummary:
     """An object of any lendable kind, without its embedded specs.
 
-    :param pause: its own paused annotation, which may have expired.
-    :param reclaims: of every kind, also those that have expired or are still to come.
     :param set_name: of the set that a machine belongs to.
-    :param server: the one that its spec names. ``address`` is that of the one to check.
+    :param address: of the server to check, which may not be the one that its spec names.
     :param left_set: its set no longer lists it.
     :param unhealthy_members: the members of a set that have a problem, the worst first.
     :param member_words: the state word of each member of a set, the worst first.
@@ -194,14 +190,10 @@ class LendingSummary:
     schedule: ScheduleId
     status: Status
     health: Health
-    kill_switch: bool
-    pause: Pause | None
-    reclaims: tuple[Reclaim, ...]
     set_name: str
     owners: Owners
-    server: Server | None
     address: str
-    orders: Orders
+    inputs: LendingInputs
     left_set: bool = False
     unhealthy_members: tuple[LendingSummary, ...] = ()
     member_words: tuple[str, ...] = ()
@@ -234,7 +226,7 @@ class LendingSummary:
     @property
     def node(self) -> str:
         """The name of its node, or of the one that it had when it was reclaimed."""
-        return self.status.node or next((each.node for each in self.reclaims if each.node), "")
+        return self.status.node or next((each.node for each in self.inputs.own.reclaims if each.node), "")
 
     @property
     def paused(self) -> bool:
@@ -253,12 +245,12 @@ class LendingSummary:
 
     @property
     def state_word(self) -> str:
-        return state_word(self.status, self.health, self.orders, self.now)
+        return state_word(self.status, self.health, self.inputs, self.now)
 
     @property
     def on_short_notice(self) -> bool:
         """Whether its deadline came too soon for a drain, which takes its course. No view calls that late."""
-        return self.now is not None and drains_on_short_notice(self.status, self.health, self.orders, self.now)
+        return self.now is not None and drains_on_short_notice(self.status, self.health, self.inputs, self.now)
 
     @property
     def problems(self) -> list[Problem]:
@@ -286,7 +278,7 @@ class LendingSummary:
         if self.taken_back:
             return message if self.status.message_reason == self.status.decided_by else f"{self.taken_back}; {message}"
         held = self.health.problem(Code.HELD)
-        if held is not None and not self.kill_switch:
+        if held is not None and not self.inputs.own.switches.kill_switch:
             return held.message
         if self.kind is not MACHINES or not message or self.health.server_in_use:
             return message
@@ -316,7 +308,7 @@ class LendingSummary:
         """Return the summary with the health that it has at an instant, in its surroundings."""
         if self.kind is not MACHINES:
             return replace(self, health=self.health.at(now, around.schedule), now=now)
-        return replace(self, health=health_at(self.health, self.status, self.orders, around, now), now=now)
+        return replace(self, health=health_at(self.health, self.status, self.inputs, around, now), now=now)
 
     def with_members(self, members: Iterable[LendingSummary]) -> LendingSummary:
         """Return a set with its members. It is late or blocked if one of them is, even before its status says so.
@@ -337,29 +329,25 @@ class LendingSummary:
 
     def reclaimed(self, now: datetime) -> Reclaim | None:
         """Return the reclaim that is in force."""
-        return deciding(self.reclaims, now)
+        return deciding(self.inputs.own.reclaims, now)
 
 
 def summarize(kind: LendableKind, obj: Object) -> LendingSummary:
     """Read an object of a lendable kind."""
     head, body = obj.head, obj.decode(truncate=True)
-    status, server = Status(body.get("status")), server_of(mapping_at(body, "spec"))
-    health = health_of(status, head.generation)
+    status = Status(body.get("status"))
+    health, inputs = health_of(status, head.generation), read_inputs(head, body, status)
     return LendingSummary(
         kind=kind,
         key=obj.key,
         uid=head.uid,
         schedule=kind.schedule_of(head.namespace, body),
         status=status,
-        health=with_changed_host_id(health, status.unconfirmed, server),
-        kill_switch=value_at(body, "spec", "killSwitch") is True,
-        pause=read_pause(head.annotations),
-        reclaims=tuple(with_emergency(head.annotations)),
+        health=with_changed_host_id(health, status.unconfirmed, inputs.server),
         set_name=head.labels.get(names.LABEL_SET, "") if kind is MACHINES else "",
         owners=owners_of(mapping_at(body, "spec")),
-        server=server,
-        address=address_of(server_to_check(status, health, server)),
-        orders=read_orders(head, body),
+        address=address_of(server_to_check(status, health, inputs.server)),
+        inputs=inputs,
         left_set=names.LABEL_SET in head.labels and not head.deleting and is_leaving(head),
     )
 

@@ -74,7 +74,7 @@ class LendingReader:
         if _may_depend_on_siblings(lending):
             await self._list(lending.key.namespace)
         schedule = self._schedules[lending.schedule]
-        return surroundings_of(lending.key, lending.server, schedule, self._leaders, self._siblings, self._now)
+        return surroundings_of(lending.key, lending.inputs.server, schedule, self._leaders, self._siblings, self._now)
 
     async def _list(self, namespace: str) -> None:
         if namespace not in self._namespaces:
@@ -90,7 +90,7 @@ class LendingReader:
 
 
 def _may_depend_on_siblings(lending: LendingSummary) -> bool:
-    if lending.kind is not MACHINES or lending.server is None:
+    if lending.kind is not MACHINES or lending.inputs.server is None:
         return False
     holds_server = lending.status.has_machine and lending.status.condition(ConditionType.SCHEDULED).is_true
     return not holds_server or depends_on_siblings(lending.health)

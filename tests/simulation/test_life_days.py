@@ -8,7 +8,7 @@ import pytest
 from fivespot.contract.handback import Handback
 from fivespot.controllers.scheduledmachine.decide import late, protection
 from fivespot.controllers.scheduledmachine.observe import servers, snapshot
-from fivespot.lending import control_inputs, deadline
+from fivespot.lending import deadline, inputs
 from fivespot.lending.controls import decide_by_precedence
 from support.sweeps import one_then_long
 
@@ -17,7 +17,7 @@ from .life_day import LifeDay
 
 def ignored(**controls):
     return (
-        control_inputs,
+        inputs,
         "decide_by_precedence",
         lambda now: decide_by_precedence(msgspec.structs.replace(now, **controls)),
     )
@@ -25,7 +25,7 @@ def ignored(**controls):
 
 def decided(**answers):
     return (
-        control_inputs,
+        inputs,
         "decide_by_precedence",
         lambda now: msgspec.structs.replace(decide_by_precedence(now), **answers),
     )

@@ -10,7 +10,6 @@ from fivespot.lending.controls import Want
 from fivespot.views import blockers, leaders, times, whereabouts
 from fivespot.views.duplicates import Duplicates
 from fivespot.views.explanation import brief
-from fivespot.views.orders import Orders
 
 from .truth_day import TruthDay
 from .truth_plan import CLUSTER_API_DOWN, MINUTE, ZONE, Event, Story
@@ -98,7 +97,7 @@ MUTANTS = {
         lambda patch: patch.setattr(blockers, "heard_stop_times", lambda s: {s.stop_time}),
     ),
     "no Lease is read": (507, lambda patch: patch.setattr(leaders, "_lapsed_since", lambda *_: None)),
-    "an order may stay unreported": (237, lambda patch: patch.setattr(Orders, "unreported", lambda *_: "")),
+    "an order may stay unreported": (237, lambda patch: patch.setattr(blockers, "overdue_input", lambda *_: "")),
     "Cluster API always acts": (1487, lambda patch: patch.setattr(blockers, "_idle_cluster_api", lambda *_: None)),
     "a duplicate is no problem": (16, lambda patch: patch.setattr(Duplicates, "of", lambda *_: "")),
     "a reclaim is due at the close": (381, lambda patch: patch.setattr(times, "_FOR_DEADLINE", tuple(Want))),

@@ -11,6 +11,7 @@ from typing import Any
 import msgspec
 
 from fivespot.forecast.schedules import Schedule
+from fivespot.lending.inputs import last_edit
 from fivespot.lending.kinds import MACHINES
 from fivespot.providers.registry import shipped_provider
 from fivespot.runtime import Client
@@ -22,7 +23,6 @@ from fivespot.ui.machine_forecasts import MachineForecasts
 from fivespot.ui.outlook import outlook
 from fivespot.ui.rows import Row, schedule_row
 from fivespot.ui.rows.model import CapacityRow
-from fivespot.views.orders import last_edit
 from support.ui_fleet import HOURS, MANUAL
 
 _NODE = files("playwright") / "driver" / "node"

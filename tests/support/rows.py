@@ -2,10 +2,10 @@
 
 from datetime import UTC, datetime
 
+from fivespot.lending.inputs import last_edit
 from fivespot.lending.kinds import MACHINES
 from fivespot.ui.rows import Context, read_lending
 from fivespot.views.leaders import NO_LAPSE
-from fivespot.views.orders import last_edit
 from fivespot.views.siblings import SiblingIndex
 from fivespot.views.surroundings import surroundings_of
 

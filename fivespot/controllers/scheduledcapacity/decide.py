@@ -17,13 +17,13 @@ from fivespot.contract import EffectiveVerdict, Reference, Resolution, effective
 from fivespot.contract.late import READY_TIMEOUT
 from fivespot.contract.provider import strict_instant
 from fivespot.contract.verdict_status import last_verdict
-from fivespot.lending.control_inputs import (
+from fivespot.lending.controls import STOP, ControlDecision, Want
+from fivespot.lending.inputs import (
     ExternalControls,
     OwnControls,
     Switches,
     evaluate_controls,
 )
-from fivespot.lending.controls import STOP, ControlDecision, Want
 from fivespot.runtime import Head, find_condition
 
 from .target import Target, Unusable, target_of

@@ -7,8 +7,6 @@ and ``why``, ``doctor`` and the UI observe and decide with its code. None of it 
 from importlib import import_module
 from typing import TYPE_CHECKING, Any
 
-from fivespot.lending.timeouts import read_handback
-
 from .decide.down import deletion_limit, grace_period
 from .decide.plan import Plan
 from .observe.booking import reported_booking
@@ -48,7 +46,6 @@ __all__ = [
     "describe_step",
     "grace_period",
     "kinds_of",
-    "read_handback",
     "read_stored_status",
     "replay_decision",
     "reported_booking",

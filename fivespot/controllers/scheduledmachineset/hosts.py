@@ -10,7 +10,7 @@ import msgspec
 
 from fivespot.api import names
 from fivespot.api.scheduledmachineset import PLURAL, VERSION
-from fivespot.lending.control_inputs import STOPS
+from fivespot.lending.inputs import STOPS
 from fivespot.lending.servers import Server, server_at, server_of
 from fivespot.lending.status import text_at
 from fivespot.runtime.objects import Key, Object, Resource, replace

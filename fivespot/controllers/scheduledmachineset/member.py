@@ -17,22 +17,22 @@ from fivespot.contract import clean
 from fivespot.contract.late import READY_TIMEOUT
 from fivespot.contract.reclaim import Reclaim
 from fivespot.history.record import read_history
-from fivespot.lending.control_inputs import (
+from fivespot.lending.controls import Want
+from fivespot.lending.former_names import unexpired_reclaims
+from fivespot.lending.health import Health, health_of
+from fivespot.lending.inputs import (
     STOPS,
     OwnControls,
     Switches,
     evaluate_controls,
     read_own_controls,
+    read_ready_timeout,
     read_switches,
 )
-from fivespot.lending.controls import Want
-from fivespot.lending.former_names import unexpired_reclaims
-from fivespot.lending.health import Health, health_of
 from fivespot.lending.problems import Code
 from fivespot.lending.servers import Server, server_of
 from fivespot.lending.status import Status, value_at
 from fivespot.runtime.objects import UNDECODABLE, Head, Object
-from fivespot.schedule.durations import whole_seconds
 
 from .hosts import digest, stops_of, without_stops
 
@@ -197,7 +197,7 @@ def read_member(obj: Object, ready_timeout: timedelta = READY_TIMEOUT) -> Member
     body, head = obj.decode(truncate=True), obj.head
     spec, status = body.get("spec") or {}, Status(body.get("status"))
     health, created = health_of(status, head.generation), status.created
-    timeout = timedelta(seconds=whole_seconds(spec.get("readyTimeout") or "") or 0) or ready_timeout
+    timeout = read_ready_timeout(spec) or ready_timeout
     # Reconciling is read, because the reason of Ready names the schedule's problem while it has one.
     reason = status.condition(ConditionType.RECONCILING).reason
     gated = names.ANNOTATION_AWAIT_TURN in head.annotations

@@ -9,8 +9,8 @@ from collections.abc import Container, Iterable, Mapping
 from typing import Any
 
 from fivespot.api import names
-from fivespot.lending.control_inputs import STOPS
 from fivespot.lending.former_names import booked_servers_after_move
+from fivespot.lending.inputs import STOPS
 from fivespot.runtime.objects import merge_diff, replace
 
 from .decide import Action, Snapshot, Step, ends_kill_switch, host_for, record_of_deleted

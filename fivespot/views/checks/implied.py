@@ -13,10 +13,10 @@ from fivespot.api import ConditionType, Reason
 from fivespot.contract.late import HANDBACK_AT_RISK, HANDBACK_OVERDUE
 from fivespot.lending.child_kinds import clean_up_problem
 from fivespot.lending.controls import Want
+from fivespot.lending.deadline import DeadlineTerms
 from fivespot.lending.health import REPORT_TIMEOUT
 from fivespot.lending.problems import Code
 from fivespot.lending.status import Status, mapping_at
-from fivespot.lending.timeouts import read_duration, read_handback
 from fivespot.lending.watching import describe_unadmitted, describe_unwatched, names_programs
 from fivespot.runtime import Object
 from fivespot.views.summaries import LendingSummary
@@ -29,7 +29,7 @@ def check_implied(machine: LendingSummary, obj: Object, now: datetime, result: C
     if obj.head.deleting:
         return
     spec, key = mapping_at(obj.decode(truncate=True), "spec"), obj.key
-    if _is_due_without_verdict(spec, machine.status, now) and not machine.health.problem(Code.HELD):
+    if _is_due_without_verdict(machine.inputs.terms, machine.status, now) and not machine.health.problem(Code.HELD):
         result.warning(
             "HandbackDue",
             f"{key} is due back, and its schedule has given no verdict since it announced the close",
@@ -52,13 +52,13 @@ def check_implied(machine: LendingSummary, obj: Object, now: datetime, result: C
             )
 
 
-def _is_due_without_verdict(spec: Mapping[str, Any], status: Status, now: datetime) -> bool:
-    handback, close = read_handback(spec), status.handback_close
+def _is_due_without_verdict(terms: DeadlineTerms, status: Status, now: datetime) -> bool:
+    handback, close = terms.handback, status.handback_close
     if handback is None or not handback.despite_failure or close is None:
         return False
     if not status.has_machine or status.decided_by != Want.ACTIVE:
         return False
-    due = handback.unwanted_from(close, read_duration(spec.get("nodeDrainTimeout")), status.shortest_grace)
+    due = handback.unwanted_from(close, terms.drain, terms.shortest_grace)
     unresolved = not status.condition(ConditionType.SPOT_SCHEDULE_RESOLVED).is_true
     # A schedule whose provider has stopped still counts as resolved, and only the lateness tells.
     reported_late = status.condition(ConditionType.LATE).reason in (HANDBACK_AT_RISK, HANDBACK_OVERDUE)

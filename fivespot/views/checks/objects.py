@@ -10,6 +10,7 @@ from fivespot.api import ConditionType
 from fivespot.contract.late import HELD_PAST_CLOSE
 from fivespot.lending.causes import CauseKeys
 from fivespot.lending.health import NOT_UP, REPORT_TIMEOUT, State
+from fivespot.lending.inputs import last_edit
 from fivespot.lending.kinds import MACHINES, Children, LendableKind
 from fivespot.lending.problems import Code, Problem, Severity, describe_risk
 from fivespot.lending.status import Status
@@ -18,7 +19,6 @@ from fivespot.runtime import Object, Resource
 from fivespot.runtime.objects import rfc3339
 from fivespot.views.blockers import Blocker, blocker_of
 from fivespot.views.leaders import CLUSTER_API_LEASE, NO_LAPSE, Leaders
-from fivespot.views.orders import last_edit
 from fivespot.views.plain_words import plain
 from fivespot.views.reader import ClusterReader, list_schedules, optional_lendings, with_fault_below
 from fivespot.views.shown_problems import problem_line
@@ -155,9 +155,9 @@ async def check_machines(scope: Scope, result: CheckResult) -> None:
             cause = Cause(_cause_key(machine, each, causes), key, min(map(urgency_of, covered)))
             report(code, _finding_text(machine, each), *_advice(machine, covered), cause=cause)
         check_implied(machine, obj, now, result)
-        if machine.pause is not None and machine.pause.until is None:
+        if (hold := machine.inputs.own.hold) is not None and hold.until is None:
             advice = "It does not follow its schedule, and uninstalling would hang. If the hold was forgotten:"
-            result.warning("HeldForever", f"{key} is {machine.pause}", advice, f"fivespot release {key} --force")
+            result.warning("HeldForever", f"{key} is {hold}", advice, f"fivespot release {key} --force")
         if (reclaim := machine.reclaimed(now)) is not None:
             reclaimed.append(f"{key} is {reclaim}")
             if reclaim.until is None and not reclaim.until_opening:

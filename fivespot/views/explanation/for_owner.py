@@ -70,7 +70,7 @@ def _owners_remedies(explanation: Explanation, machine: LendingSummary, user: Id
         yield Remedy("AskOperator", advice, f"fivespot why {machine.key}", solves=(problem.code,))
     usable = {"ExplainMachine", "ListBookings", "TakeBack", "LongerReclaim"}
     if (reclaim := explanation.reclaim) is not None:
-        in_force = (reclaim, *(each for each in machine.reclaims if each.in_force(explanation.at)))
+        in_force = (reclaim, *(each for each in machine.inputs.own.reclaims if each.in_force(explanation.at)))
         foreign = next((each for each in in_force if not owner_may_end(each, machine.owners, user)), None)
         if foreign is None:
             usable.add("UndoReclaimed")

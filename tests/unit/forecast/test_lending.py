@@ -11,8 +11,8 @@ from fivespot.contract.reclaim import Reclaim
 from fivespot.forecast.forecast import Period
 from fivespot.forecast.lending import Window, forecast_machine
 from fivespot.forecast.situation import Situation
-from fivespot.lending.control_inputs import OwnControls
 from fivespot.lending.deadline import DeadlineTerms
+from fivespot.lending.inputs import OwnControls
 
 pytestmark = pytest.mark.contract("C15")
 

@@ -35,6 +35,7 @@ from fivespot.views.facts import Claim, Fact, joined
 from fivespot.views.leaders import lapsed, read_leases
 from fivespot.views.summaries import summarize_machine
 from fivespot.views.surroundings import LendingReader
+from fivespot.views.unreported import unreported_control
 from fivespot.views.whereabouts import Whereabouts, whereabouts
 
 from .annotation import Annotator, Outcome
@@ -191,7 +192,7 @@ def _just_written(obj: Object, now: datetime) -> Object:
 
 def _awaits_report(obj: Object, now: datetime) -> bool:
     machine = summarize_machine(obj)
-    return bool(machine.orders.ignored(machine.status, machine.health, now))
+    return bool(unreported_control(machine.inputs.own, machine.status, machine.health, now))
 
 
 def _of_booking(evaluated: Evaluated, booking: Reclaim, *, stuck: bool) -> tuple[Fact, ...]:

@@ -24,13 +24,13 @@ from fivespot.cli.shared.console import echo_json, table, warn
 from fivespot.cli.shared.zones import in_one_zone
 from fivespot.contract import clean
 from fivespot.lending.health import REPORT_TIMEOUT
+from fivespot.lending.inputs import last_write
 from fivespot.lending.kinds import ScheduleId
 from fivespot.providers.registry import SHIPPED
 from fivespot.providers.sdk import Override
 from fivespot.runtime import ApiError, ConfigError, Key, Object, Resource
 from fivespot.runtime.objects import rfc3339
 from fivespot.schedule import Zone
-from fivespot.views.orders import last_write
 from fivespot.views.summaries import summarize_machine, summarize_schedule
 from fivespot.views.wall_clock import local
 

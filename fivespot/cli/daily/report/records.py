@@ -21,10 +21,10 @@ from fivespot.history.record import read_history
 from fivespot.history.replica_time import read_replica_time
 from fivespot.lending.former_hosts import read_former_hosts
 from fivespot.lending.health import health_of
+from fivespot.lending.inputs import read_handback
 from fivespot.lending.kinds import MACHINES, OPTIONAL, Children, LendableKind, ScheduleId
 from fivespot.lending.owners import Owners, owners_of
 from fivespot.lending.status import Status, mapping_at, text_at, value_at
-from fivespot.lending.timeouts import read_handback
 from fivespot.runtime import ApiError, ForbiddenError, Object, Resource
 from fivespot.runtime.errors import NotServedError
 from fivespot.runtime.objects import Selector

@@ -21,15 +21,15 @@ from fivespot.forecast.schedules import Schedule
 from fivespot.forecast.situation import Situation, situation_of
 from fivespot.lending.controls import HOLD, Want
 from fivespot.lending.health import health_of
+from fivespot.lending.inputs import read_inputs, unchecked_head
 from fivespot.lending.owner_words import RETURN_CODES
 from fivespot.lending.problems import Code
 from fivespot.lending.server_view import Servers, read_binding
-from fivespot.lending.status import Status, mapping_at, text_at, value_at
-from fivespot.runtime import ConfigError, Head
+from fivespot.lending.status import Status, text_at, value_at
+from fivespot.runtime import ConfigError
 from fivespot.runtime.objects import group_of, rfc3339
 from fivespot.views.blockers import Surroundings, health_at
 from fivespot.views.leaders import NO_LAPSE
-from fivespot.views.orders import read_orders
 from fivespot.views.shown_problems import problem_line
 from fivespot.views.siblings import SiblingIndex
 from fivespot.views.surroundings import surroundings_of
@@ -96,7 +96,7 @@ def machine_timelines(
     :param open_before: whether the window in which the period begins had opened before an instant.
     :raises ConfigError: a deadline is invalid.
     """
-    machines = [(body, read_binding(_head(body), body)) for body in objects if _is_machine(body)]
+    machines = [(body, read_binding(unchecked_head(body), body)) for body in objects if _is_machine(body)]
     servers = Servers(binding for _, binding in machines if binding.has_claim(now))
     siblings = SiblingIndex(Servers(binding for _, binding in machines if binding.unconfirmed))
     groups: dict[_Group, list[str]] = {}
@@ -154,14 +154,6 @@ def _namespace(body: Mapping[str, Any]) -> str:
     return text_at(body, "metadata", "namespace")
 
 
-def _head(body: Mapping[str, Any]) -> Head:
-    """Read the metadata of an object that may come from a file, where nothing has checked it."""
-    written = mapping_at(body, "metadata", "annotations")
-    annotations = {key: value for key, value in written.items() if isinstance(value, str)}
-    deleted = text_at(body, "metadata", "deletionTimestamp") or None
-    return Head(_namespace(body), _name(body), uid="", version=0, deletion_timestamp=deleted, annotations=annotations)
-
-
 def _is_machine(body: Mapping[str, Any]) -> bool:
     return (group_of(text_at(body, "apiVersion")), body["kind"]) == (names.GROUP, names.KIND)
 
@@ -205,7 +197,7 @@ def _invalid_timeouts(body: Mapping[str, Any]) -> list[str]:
 def _problems(body: Mapping[str, Any], status: Status, around: Surroundings, now: datetime) -> list[str]:
     """Describe what is late, at risk, missed, not confirmed or blocked. The table would suggest that all is well."""
     reported = health_of(status, value_at(body, "metadata", "generation"))
-    health = health_at(reported, status, read_orders(_head(body), body), around, now)
+    health = health_at(reported, status, read_inputs(unchecked_head(body), body, status), around, now)
     return [problem_line(problem) for problem in health.problems if problem.code in _CONTRADICT_FORECAST]
 
 

@@ -78,9 +78,9 @@ class Controls:
             *(row.next for row in self._board.schedules.values()),
             *(row.status.next_cleanup for row in machines),
             *(row.status.handback_start for row in machines),
-            *(each.until for row in machines for each in row.reclaims),
+            *(each.until for row in machines for each in row.inputs.own.reclaims),
             *(read_instant(row.status.raw.get("bookedUntil")) for row in machines),
-            *(row.pause.until for row in machines if row.pause),
+            *(hold.until for row in machines if (hold := row.inputs.own.hold)),
         ]
         ahead = [instant - lead for instant in due if instant is not None and instant > now + lead]
         self._skip_to(min([*ahead, now + _LONGEST_SKIP]))
@@ -117,7 +117,7 @@ class Controls:
             while True:
                 row = self._board.machines.get(await self._switches.get())
                 if row is not None:
-                    spec = {"killSwitch": not row.kill_switch}
+                    spec = {"killSwitch": not row.inputs.own.switches.kill_switch}
                     await self._perform(patch_machine(self._client.clock.now(), row.key.name, spec))
 
     async def _narrate(self) -> None:

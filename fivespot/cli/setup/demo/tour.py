@@ -41,7 +41,7 @@ def _first_is_up(board: Board) -> bool:
 
 def _first_is_killed(board: Board) -> bool:
     row = board.machines.get(FIRST_MACHINE)
-    return row is not None and row.kill_switch
+    return row is not None and row.inputs.own.switches.kill_switch
 
 
 def _market_is_overridden(board: Board) -> bool:

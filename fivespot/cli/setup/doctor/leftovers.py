@@ -75,7 +75,9 @@ async def check_finalizers(installation: Installation, result: CheckResult) -> N
         result.unreadable(error)
     machines = await session.machines(installation.namespace)
     paused = dict.fromkeys(
-        each.key for each in map(summarize_machine, machines) if each.paused and not each.kill_switch
+        each.key
+        for each in map(summarize_machine, machines)
+        if each.paused and not each.inputs.own.switches.kill_switch
     )
     objects = [
         *await _children(installation, result),

@@ -57,7 +57,7 @@ class Board:
 
         def timed(row: LendingSummary) -> LendingSummary:
             schedule = self.schedules.get(row.schedule)
-            return row.at(now, surroundings_of(row.key, row.server, schedule, self.leaders, self._siblings, now))
+            return row.at(now, surroundings_of(row.key, row.inputs.server, schedule, self.leaders, self._siblings, now))
 
         return sets_with_members([timed(row) for row in self.rows()])
 
@@ -111,7 +111,7 @@ class Board:
         if new.taken_back and (old is None or old.taken_back != new.taken_back):
             say(new.taken_back)
         if new.paused != (old is not None and old.paused):
-            say(str(new.pause or "paused") if new.paused else "resumed")
+            say(str(new.inputs.own.hold or "paused") if new.paused else "resumed")
 
     def cluster_machine_changed(self, change: Change) -> None:
         old = self._cluster_machines.pop(change.key, None)

@@ -20,19 +20,19 @@ from fivespot.contract import EffectiveVerdict, Resolution, Unreadable, effectiv
 from fivespot.contract.late import READY_TIMEOUT
 from fivespot.contract.reclaim import Emergency, Reclaim, reclaim_in_force
 from fivespot.lending.cluster_api import ClusterApi, ClusterView, Known, MachineView
-from fivespot.lending.control_inputs import (
-    NO_KNOWN_CLOSE,
-    ExternalControls,
-    OwnControls,
-    evaluate_controls,
-    read_own_controls,
-)
 from fivespot.lending.controls import HOLD, ControlDecision, Drain, Want
 from fivespot.lending.deadline import NO_DEADLINE, Deadline, DeadlineFacts, DeadlineTerms, RestoredLending, deadline_of
 from fivespot.lending.former_names import is_leaving
 from fivespot.lending.guard_stop_time import StopTimeInputs
 from fivespot.lending.host import NO_EVIDENCE, Host, HostFacts, follow_host, is_on_former_server
 from fivespot.lending.host_status import confirmed_uids
+from fivespot.lending.inputs import (
+    NO_KNOWN_CLOSE,
+    ExternalControls,
+    OwnControls,
+    evaluate_controls,
+    read_own_controls,
+)
 from fivespot.lending.ownership import machine_is_ours, machine_is_restored, machine_was_ours
 from fivespot.lending.pause import Pause, pause_in_force
 from fivespot.lending.status import RefusedRequest, read_instant

@@ -20,13 +20,15 @@ from fivespot.contract import Reference
 from fivespot.contract.handback import Handback
 from fivespot.controllers.large_objects import DEEPEST, around_spec
 from fivespot.lending.child_kinds import NEED_VERSION, REGISTER_TAINTS, clean_up_problem
-from fivespot.lending.control_inputs import (
-    Switches,
-    read_switches,
-)
 from fivespot.lending.guard_marks import guard_problem, joins_by_job
+from fivespot.lending.inputs import (
+    DEFAULT_TIMEOUT,
+    Switches,
+    read_ready_timeout,
+    read_switches,
+    read_terms,
+)
 from fivespot.lending.servers import Server, server_of
-from fivespot.lending.timeouts import DEFAULT_TIMEOUT, optional_duration, read_duration, read_handback
 from fivespot.lending.watching import names_programs
 from fivespot.runtime import GroupKind, Object
 from fivespot.runtime.errors import ProtocolError
@@ -199,21 +201,21 @@ def read_spec(body: Mapping[str, Any], *, validated: bool = False) -> SpecView:
             "spec.infrastructureSpec.kind: must differ from bootstrapSpec.kind, since both objects have the same name",
         )
     guarded = _mapping(spec.get("handback")).get("enforceOnHost") is True
-    priority = spec.get("priority", 50)
+    priority, terms = spec.get("priority", 50), read_terms(spec)
     return replace(
         refers,
         **read_switches(spec),
         priority=priority if isinstance(priority, int) else 50,
-        grace=read_duration(spec.get("gracefulShutdownTimeout")),
-        drain_timeout=read_duration(spec.get("nodeDrainTimeout")),
+        grace=terms.grace,
+        drain_timeout=terms.drain,
         tainted=bool(spec.get("nodeTaints")),
         version=_text(_mapping(spec.get("machineTemplate")).get("version")),
         template_hash="" if too_deep else template_hash(spec),
         unsupported=tuple(field for field in _NEED_ACCESS if spec.get(field)),
         protected=names_programs(spec),
         problems=problems,
-        handback=read_handback(spec),
-        ready_timeout=optional_duration(spec.get("readyTimeout")) or None,
+        handback=terms.handback,
+        ready_timeout=read_ready_timeout(spec),
         server=server_of(spec),
         pooled=bool(_mapping(_mapping(spec.get("infrastructureSpec")).get("spec")).get("pool")),
         guarded=guarded,

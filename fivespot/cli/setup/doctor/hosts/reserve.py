@@ -16,9 +16,9 @@ from typing import Final
 
 from fivespot.cli.shared.cluster.provider_accounts import provider_accounts
 from fivespot.cli.shared.cluster.session import Session
+from fivespot.lending.inputs import read_handback
 from fivespot.lending.kinds import MACHINES, ScheduleId
 from fivespot.lending.status import items_at
-from fivespot.lending.timeouts import read_handback
 from fivespot.runtime import ForbiddenError
 from fivespot.runtime.resources import DEPLOYMENTS
 from fivespot.views.checks.findings import CheckResult

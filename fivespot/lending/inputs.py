@@ -1,23 +1,34 @@
-"""Gathers the inputs of :mod:`.controls`, which decides whether a Machine should exist. Pure.
+"""Reads what people have asked of a ScheduledMachine: its switches, reclaims, hold and timeouts. Pure.
 
-A control is anything with a say in that, such as the kill switch, a reclaim, a hold or the schedule. Only
-:func:`evaluate_controls` builds ``Controls``. The controller and the forecast both call it, for a ScheduledMachine and
-for the others of its server, so they cannot disagree.
+The controller, the forecast and the views all read them here, without the models. An invalid value counts as absent.
+Only :func:`evaluate_controls` builds the ``Controls`` by which :mod:`.controls` decides whether a Machine should exist.
 """
 
 from __future__ import annotations
 
 from collections.abc import Mapping
-from datetime import UTC, datetime
-from typing import Any, Final
+from datetime import UTC, datetime, timedelta
+from functools import lru_cache
+from typing import Any, Final, NamedTuple, TypeVar
 
 import msgspec
 
+from fivespot.api import names
+from fivespot.contract.handback import Handback
 from fivespot.contract.reclaim import Emergency, Reclaim, deciding, may_have_reclaims, with_emergency
+from fivespot.runtime.objects import Head
+from fivespot.schedule.durations import whole_seconds
 
 from .controls import ControlDecision, Controls, decide_by_precedence
+from .deadline import DeadlineTerms
 from .host_status import HostStatus
 from .pause import Pause, read_pause
+from .servers import Server, server_of
+from .status import Status, items_at, mapping_at, read_instant, text_at
+
+DEFAULT_TIMEOUT: Final = timedelta(minutes=5)
+_LONGEST_SECONDS: Final = 24 * 3600
+_Default = TypeVar("_Default")
 
 
 class Switches(msgspec.Struct, frozen=True, kw_only=True, rename="camel"):
@@ -80,6 +91,101 @@ def with_host(own: OwnControls, host: HostStatus | None, now: datetime) -> OwnCo
         return own
     close = host.window_close
     return msgspec.structs.replace(own, stopped_on_host_until=close if close and now < close else NO_KNOWN_CLOSE)
+
+
+def read_terms(spec: Mapping[str, Any], shortest_grace: timedelta = timedelta()) -> DeadlineTerms:
+    """Read the timeouts of a shutdown, and ``spec.handback``."""
+    return DeadlineTerms(
+        handback=read_handback(spec),
+        grace=_duration(spec.get("gracefulShutdownTimeout"), DEFAULT_TIMEOUT),
+        drain=_duration(spec.get("nodeDrainTimeout"), DEFAULT_TIMEOUT),
+        shortest_grace=shortest_grace,
+    )
+
+
+def read_ready_timeout(spec: Mapping[str, Any]) -> timedelta | None:
+    """Read ``spec.readyTimeout``; None if the manager's default applies."""
+    return _duration(spec.get("readyTimeout"), None) or None
+
+
+def read_handback(spec: Mapping[str, Any]) -> Handback | None:
+    """Read ``spec.handback``; None without a valid deadline."""
+    given = mapping_at(spec, "handback")
+    if (deadline := _duration(given.get("deadline"), None)) is None:
+        return None
+    usual = Handback(deadline)
+    return Handback(
+        deadline,
+        _duration(given.get("reserve"), usual.reserve),
+        _duration(given.get("minDrain"), usual.min_drain),
+        despite_failure=given.get("onScheduleFailure") != "Keep",
+        announce=given.get("announce") is True,
+    )
+
+
+def _duration(value: object, default: _Default) -> timedelta | _Default:
+    seconds = whole_seconds(value) if isinstance(value, str) else None
+    return default if seconds is None else _bounded(seconds)
+
+
+@lru_cache(maxsize=128)
+def _bounded(seconds: int) -> timedelta:
+    return timedelta(seconds=min(seconds, _LONGEST_SECONDS))
+
+
+class LendingInputs(NamedTuple):
+    """What the views need of an object's spec and metadata.
+
+    :param server: the one that its spec names.
+    :param edited: when it was last written, apart from its status; None if that is not known.
+    """
+
+    own: OwnControls
+    terms: DeadlineTerms
+    server: Server | None
+    deleting: bool
+    edited: datetime | None
+
+
+def read_inputs(head: Head, body: Mapping[str, Any], status: Status) -> LendingInputs:
+    """Read the inputs of an object with a status, which has the manager's shortest grace."""
+    spec = mapping_at(body, "spec")
+    own = read_own_controls(Switches(**read_switches(spec)), head.annotations)
+    # Once the manager has let go of a deleted object, it reports no more.
+    is_let_go = head.deleting and names.FINALIZER not in head.finalizers
+    edited = None if is_let_go else last_edit(head, body)
+    return LendingInputs(own, read_terms(spec, status.shortest_grace), server_of(spec), head.deleting, edited)
+
+
+def unchecked_head(body: Mapping[str, Any]) -> Head:
+    """Read the metadata of an object that may come from a file, where nothing has checked it."""
+    metadata = mapping_at(body, "metadata")
+    written, generation = mapping_at(metadata, "annotations"), metadata.get("generation")
+    return Head(
+        text_at(metadata, "namespace"),
+        text_at(metadata, "name"),
+        uid="",
+        version=0,
+        generation=generation if isinstance(generation, int) else 0,
+        deletion_timestamp=text_at(metadata, "deletionTimestamp") or None,
+        annotations={key: value for key, value in written.items() if isinstance(value, str)},
+    )
+
+
+def last_edit(head: Head, body: Mapping[str, Any]) -> datetime | None:
+    """Return when an object was last written, apart from its status; None for one from a cache, which cannot tell."""
+    if not items_at(body, "metadata", "managedFields"):
+        return None
+    created, deleted = read_instant(head.creation_timestamp), read_instant(head.deletion_timestamp)
+    return max(filter(None, (created, deleted, last_write(body, ""))), default=None)
+
+
+def last_write(body: Mapping[str, Any], subresource: str) -> datetime | None:
+    """Return when a subresource was last written, or with "" the rest of the object."""
+    writes = (
+        each for each in items_at(body, "metadata", "managedFields") if text_at(each, "subresource") == subresource
+    )
+    return max(filter(None, (read_instant(text_at(each, "time")) for each in writes)), default=None)
 
 
 class ExternalControls(msgspec.Struct, frozen=True, gc=False, kw_only=True):
