@@ -166,6 +166,12 @@ def lacks_target(status: Status) -> bool:
     return found.is_false and found.reason != CapacityReason.TARGET_UNREACHABLE
 
 
+def cannot_scale(status: Status) -> bool:
+    """Whether a capacity cannot give its target the size that is wanted."""
+    written, resolved = map(status.condition, (CapacityCondition.CAPACITY_WRITTEN, CapacityCondition.TARGET_RESOLVED))
+    return written.is_false or resolved.is_false
+
+
 def problems_of_set(status: Status, counts: HostCounts) -> Iterator[Problem]:
     """Yield the problems of a set, the most urgent first."""
     ready = status.condition(ConditionType.READY)

@@ -19,8 +19,7 @@ from fivespot.ui.rows import MachineRow, ScheduleRow
 from fivespot.ui.rows.coming import FindRow, due_back, lendings_of, next_start
 from fivespot.ui.rows.model import RowReclaim
 from fivespot.views.blockers import Blocker
-from fivespot.views.state_words import LATE, WITHOUT_CLUSTER_API, WITHOUT_MANAGER
-from fivespot.views.whereabouts import Whereabouts
+from fivespot.views.server import Word
 
 from .outlook import outlook_id
 
@@ -97,7 +96,7 @@ class _Server(NamedTuple):
         away = [each for each in self.machines if not each.back and each.state != "down"]
         if away:
             return min(away, key=lambda each: (not each.lent, not each.wanted))
-        if self.own.word != Whereabouts.NOT_CONFIRMED:
+        if self.own.word != Word.NOT_CONFIRMED:
             return self.own
         doubting = (each for each in self.machines if each.doubts_return)
         return min(doubting, key=lambda each: min(problem.urgency for problem in each.problems), default=self.own)
@@ -145,19 +144,19 @@ def _reclaims_ahead(machine: MachineRow, now: int) -> list[RowReclaim]:
 def _standing(server: _Server, holder: MachineRow) -> Standing:
     word, blocker = holder.word, holder.blocker
     # A removal that hangs into the next window is no longer called late, but its owner still lacks the server.
-    hangs_since_deadline = word == Whereabouts.RETURNING and blocker and holder.overdue_since
-    if word == LATE or hangs_since_deadline:
+    hangs_since_deadline = word == Word.RETURNING and blocker and holder.overdue_since
+    if word == Word.LATE or hangs_since_deadline:
         return _late(holder, server.now)
     # One manager serves all siblings, so it is missing for the holder too if it has not seen another one's booking.
-    lacks_manager = holder.lent and any(each.word == WITHOUT_MANAGER for each in server.machines)
-    if lacks_manager or word in (WITHOUT_MANAGER, WITHOUT_CLUSTER_API, Whereabouts.UNKNOWN):
+    lacks_manager = holder.lent and any(each.word == Word.WITHOUT_MANAGER for each in server.machines)
+    if lacks_manager or word in (Word.WITHOUT_MANAGER, Word.WITHOUT_CLUSTER_API, Word.UNKNOWN):
         # That jobs may still run is worse news than a sibling without a report.
-        return _NOT_CONFIRMED if server.own.word == Whereabouts.NOT_CONFIRMED else _not_known(holder)
-    if word == Whereabouts.UNREACHABLE:
+        return _NOT_CONFIRMED if server.own.word == Word.NOT_CONFIRMED else _not_known(holder)
+    if word == Word.UNREACHABLE:
         return _unreachable(holder, server.now)
-    if word == Whereabouts.NOT_CONFIRMED:
+    if word == Word.NOT_CONFIRMED:
         return _NOT_CONFIRMED
-    if word == Whereabouts.BACK:
+    if word == Word.BACK:
         return _yours(server, holder)
     lacks_machine = holder.phase == Phase.PENDING and holder.state == "starting"
     is_in_doubt = server.own.unconfirmed or server.own.doubts_return
@@ -242,7 +241,7 @@ def _is_due_now(machine: MachineRow, server: _Server) -> bool:
 def _away(server: _Server, holder: MachineRow) -> Standing:
     """Describe a server that is lent, joining or on its way back."""
     due = None if holder.paused else due_back(holder, server.find, server.now)
-    is_returning = holder.word == Whereabouts.RETURNING
+    is_returning = holder.word == Word.RETURNING
     if is_returning and holder.wanted and not (holder.blocker or holder.paused):
         return Standing("grace", "On its way back", "It is wanted again, and is lent as soon as it is cleaned up.")
     if due is None or due.at <= server.now:

@@ -24,8 +24,7 @@ from fivespot.runtime.objects import replace
 from fivespot.ui.rows import MachineRow, RowOutlook, ScheduleRow, forecast_row, lending_id
 from fivespot.ui.rows.forecasts import is_wanted_now
 from fivespot.views.blockers import Blocker
-from fivespot.views.state_words import LATE
-from fivespot.views.whereabouts import Whereabouts
+from fivespot.views.server import Word
 
 from .feed import Feed, Scope
 from .outlook import outlook_id
@@ -156,11 +155,11 @@ class MachineForecasts:
             group.machines += 1
         # A duplicate only keeps a lending from beginning. It does not keep one from ending.
         ends_as_planned = row.blocker == Blocker.DUPLICATE and situation.running
-        removal_hangs = row.word == LATE and not situation.running
+        removal_hangs = row.word == Word.LATE and not situation.running
         # Under a hold, status does not report a join that fails. Nor does it tell that a sibling has lost the server.
-        has_no_node = row.word == Whereabouts.JOINING or row.not_joined
+        has_no_node = row.word == Word.JOINING or row.not_joined
         join_may_hang = has_no_node and (row.paused or row.unconfirmed) and situation.running
-        may_not_answer = join_may_hang or row.word == Whereabouts.NOT_CONFIRMED
+        may_not_answer = join_may_hang or row.word == Word.NOT_CONFIRMED
         is_held_up = bool(row.blocker) or removal_hangs or may_not_answer or self._waits_for_sibling(row, situation)
         return replace(row, forecast=group.row_id if not is_held_up or ends_as_planned else "")
 

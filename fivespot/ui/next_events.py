@@ -13,7 +13,7 @@ from fivespot.ui.rows import MachineRow
 from fivespot.ui.rows.coming import FindRow, due_back, lendings_of, next_start
 from fivespot.views.explanation.brief import Brief
 from fivespot.views.facts import Claim, Fact
-from fivespot.views.whereabouts import Whereabouts
+from fivespot.views.server import Word
 
 _PROMISES: Final = (Claim.OPENS_AND_LENDS, Claim.OPENS_DURING_DRAIN, Claim.OPENS_LATE, Claim.OPENS_AND_RETRIES)
 _TELLS_OF_START: Final = (*_PROMISES, Claim.OPENS_IF_IT_ANSWERS, Claim.LENT_AGAIN, Claim.BACK_UNTIL)
@@ -26,7 +26,7 @@ def next_events(brief: Brief, row: MachineRow, find: FindRow, now: datetime) -> 
     seconds = next_start(row, find, int(now.timestamp()))
     start = None if seconds is None else datetime.fromtimestamp(seconds, UTC)
     events = [each for each in brief.next if each.claim not in _PROMISES or each.at == start]
-    if row.wanted and row.word == Whereabouts.RETURNING:
+    if row.wanted and row.word == Word.RETURNING:
         events.append(Fact(Claim.REMARK, words="it is lent again for the present window as soon as it is back"))
     is_told = any(each.at == start and each.claim in _TELLS_OF_START for each in (*brief.opening.place, *events))
     if start is not None and not is_told:

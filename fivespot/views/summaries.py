@@ -19,7 +19,7 @@ from fivespot.lending.causes import grouped
 from fivespot.lending.controls import Want
 from fivespot.lending.former_names import is_leaving
 from fivespot.lending.health import REPORT_TIMEOUT, Announced, Health, health_of
-from fivespot.lending.inputs import LendingInputs, last_edit, read_inputs
+from fivespot.lending.inputs import last_edit, read_inputs
 from fivespot.lending.kinds import MACHINES, Children, LendableKind, ScheduleId
 from fivespot.lending.owners import Owners, owners_of
 from fivespot.lending.problems import Code, Problem
@@ -27,22 +27,19 @@ from fivespot.lending.set_counts import describe_changes
 from fivespot.lending.status import Status, items_at, mapping_at, read_instant, text_at
 from fivespot.runtime import Key, Object
 from fivespot.runtime.objects import group_of, rfc3339
-from fivespot.views.blockers import FaultBelow, Surroundings, health_at, stale_schedule
+from fivespot.views.blockers import FaultBelow, stale_schedule
 from fivespot.views.facts import Claim, Fact
 from fivespot.views.plain_words import plain
 from fivespot.views.schedule_warnings import own_warnings, schedule_warnings, warnings_for_machines
+from fivespot.views.server import ServerState, Word
 from fivespot.views.shown_problems import (
     problem_line,
     problem_word,
     problems_line,
-    server_to_check,
     shown_problems,
-    with_changed_host_id,
 )
-from fivespot.views.state_words import counted, drains_on_short_notice, state_word
 from fivespot.views.urgency import Urgency, worst_urgency
-from fivespot.views.whereabouts import Whereabouts, whereabouts
-from fivespot.views.wording import address_of, listed, natural, receipt_line, verdict_word, whose
+from fivespot.views.wording import counted, listed, natural, receipt_line, verdict_word, whose
 
 _MAX_REFERENCES: Final = 256
 _DEEPEST_REFERENCE: Final = 8
@@ -172,32 +169,24 @@ def _references(value: object, namespace: str, depth: int) -> Iterator[ScheduleI
             yield from _references(member, namespace, depth - 1)
 
 
-@dataclass(frozen=True, slots=True)
-class LendingSummary:
+@dataclass(frozen=True, kw_only=True)
+class LendingSummary(ServerState):
     """An object of any lendable kind, without its embedded specs.
 
     :param set_name: of the set that a machine belongs to.
-    :param address: of the server to check, which may not be the one that its spec names.
     :param left_set: its set no longer lists it.
     :param unhealthy_members: the members of a set that have a problem, the worst first.
     :param member_words: the state word of each member of a set, the worst first.
-    :param now: the instant that :meth:`at` was given.
     """
 
-    kind: LendableKind
     key: Key
     uid: str
     schedule: ScheduleId
-    status: Status
-    health: Health
     set_name: str
     owners: Owners
-    address: str
-    inputs: LendingInputs
     left_set: bool = False
     unhealthy_members: tuple[LendingSummary, ...] = ()
     member_words: tuple[str, ...] = ()
-    now: datetime | None = None
 
     @property
     def urgency(self) -> Urgency:
@@ -240,24 +229,6 @@ class LendingSummary:
         return scheduled.message if scheduled.reason in (Reason.RECLAIMED, Reason.BOOKED) else ""
 
     @property
-    def place(self) -> Whereabouts:
-        return whereabouts(self.status, self.health)
-
-    @property
-    def state_word(self) -> str:
-        return state_word(self.status, self.health, self.inputs, self.now)
-
-    @property
-    def on_short_notice(self) -> bool:
-        """Whether its deadline came too soon for a drain, which takes its course. No view calls that late."""
-        return self.now is not None and drains_on_short_notice(self.status, self.health, self.inputs, self.now)
-
-    @property
-    def problems(self) -> list[Problem]:
-        """The problems to show, the worst first."""
-        return [each for each in shown_problems(self.health) if each.code is not Code.LATE or not self.on_short_notice]
-
-    @property
     def headline(self) -> str:
         """The state in one line."""
         return "; ".join(filter(None, (self._report(), receipt_line(self.health))))
@@ -296,19 +267,13 @@ class LendingSummary:
         """Count the hosts by their state, and name those with the worst problem."""
 
         def word(member: LendingSummary) -> str:
-            if member.place is Whereabouts.UNREACHABLE:
-                return member.state_word
+            if member.place is Word.UNREACHABLE:
+                return member.word
             return problem_word(member.problems[0]) or "failed"
 
         yield ", ".join(filter(None, (counted(self.member_words), describe_changes(self.status))))
         for worst in grouped(self.unhealthy_members, word)[:1]:
             yield f"{word(worst[0])}: {listed([member.name for member in worst])}"
-
-    def at(self, now: datetime, around: Surroundings) -> LendingSummary:
-        """Return the summary with the health that it has at an instant, in its surroundings."""
-        if self.kind is not MACHINES:
-            return replace(self, health=self.health.at(now, around.schedule), now=now)
-        return replace(self, health=health_at(self.health, self.status, self.inputs, around, now), now=now)
 
     def with_members(self, members: Iterable[LendingSummary]) -> LendingSummary:
         """Return a set with its members. It is late or blocked if one of them is, even before its status says so.
@@ -324,7 +289,7 @@ class LendingSummary:
             if idle is not None and not any(map(health.problem, (Code.OUT_OF_DATE, Code.HOSTS_IN_TROUBLE))):
                 trouble = Problem(Code.HOSTS_IN_TROUBLE, Reason.HOSTS_IN_TROUBLE, f"{member.name}: {idle.message}")
                 health = health.with_problem(trouble)
-        words = tuple(member.state_word for member in members)
+        words = tuple(member.word for member in members)
         return replace(self, health=health, unhealthy_members=tuple(unhealthy_members), member_words=words)
 
     def reclaimed(self, now: datetime) -> Reclaim | None:
@@ -336,18 +301,16 @@ def summarize(kind: LendableKind, obj: Object) -> LendingSummary:
     """Read an object of a lendable kind."""
     head, body = obj.head, obj.decode(truncate=True)
     status = Status(body.get("status"))
-    health, inputs = health_of(status, head.generation), read_inputs(head, body, status)
     return LendingSummary(
         kind=kind,
         key=obj.key,
         uid=head.uid,
         schedule=kind.schedule_of(head.namespace, body),
         status=status,
-        health=with_changed_host_id(health, status.unconfirmed, inputs.server),
+        health=health_of(status, head.generation),
         set_name=head.labels.get(names.LABEL_SET, "") if kind is MACHINES else "",
         owners=owners_of(mapping_at(body, "spec")),
-        address=address_of(server_to_check(status, health, inputs.server)),
-        inputs=inputs,
+        inputs=read_inputs(head, body, status),
         left_set=names.LABEL_SET in head.labels and not head.deleting and is_leaving(head),
     )
 

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import re
+from collections import Counter
 from collections.abc import Iterable, Sequence
 from datetime import timedelta
 from typing import Final
@@ -81,6 +82,11 @@ def whose(owners: Owners, address: str = "") -> str:
 def count(number: int, noun: str) -> str:
     """Write a number with its noun: ``1 machine``, ``2 machines``."""
     return f"{number} {noun}{'' if number == 1 else 's'}"
+
+
+def counted(words: Iterable[str]) -> str:
+    """Count servers by their words, in the order in which those first appear: ``1 late, 38 lent``."""
+    return ", ".join(f"{number} {word}" for word, number in Counter(words).items())
 
 
 def natural(names: Iterable[str]) -> list[tuple[list[str | int], str]]:

@@ -7,7 +7,7 @@ from datetime import datetime
 import pytest
 
 from fivespot.lending.controls import Want
-from fivespot.views import blockers, leaders, times, whereabouts
+from fivespot.views import blockers, leaders, server, times
 from fivespot.views.duplicates import Duplicates
 from fivespot.views.explanation import brief
 
@@ -81,20 +81,17 @@ def test_nothing_is_promised_after_cluster_api_has_stopped_in_a_drain_and_no_lea
 
 
 def _hide_cut_off_server(patch):
-    right = whereabouts.unreachable_since
-    patch.setattr(blockers, "_cut_off", lambda *_: None)
-    patch.setattr(
-        whereabouts,
-        "unreachable_since",
-        lambda status, health: None if health.guard and not health.guard.silent else right(status, health),
-    )
+    right = server.ServerState.unreachable_since.fget
+    patch.setattr(server, "cut_off", lambda *_: None)
+    hidden = property(lambda state: None if state.health.guard and not state.health.guard.silent else right(state))
+    patch.setattr(server.ServerState, "unreachable_since", hidden)
 
 
 MUTANTS = {
     "a reclaim hides a server that is cut off": (948, _hide_cut_off_server),
     "the guard has heard every time": (
         467,
-        lambda patch: patch.setattr(blockers, "heard_stop_times", lambda s: {s.stop_time}),
+        lambda patch: patch.setattr(server, "heard_stop_times", lambda s: {s.stop_time}),
     ),
     "no Lease is read": (507, lambda patch: patch.setattr(leaders, "_lapsed_since", lambda *_: None)),
     "an order may stay unreported": (237, lambda patch: patch.setattr(blockers, "overdue_input", lambda *_: "")),

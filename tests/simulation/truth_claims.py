@@ -5,10 +5,9 @@ A view that states anything else fails the simulation.
 
 from __future__ import annotations
 
-from fivespot.views import state_words
 from fivespot.views.blockers import Blocker
 from fivespot.views.facts import Claim
-from fivespot.views.whereabouts import Whereabouts
+from fivespot.views.server import Word
 
 from .truth_plan import BYSTANDER, CLUSTER_API_DOWN, MANAGER_DOWN, OF_SERVER, RECLAIMS
 from .truth_record import EARLY, JOIN, SLACK, STEP, Reader
@@ -228,18 +227,18 @@ CLAIMS = {
 }
 
 WORDS = {
-    Whereabouts.LENT: now("runs"),
-    Whereabouts.BACK: now("free"),
-    Whereabouts.JOINING: lambda judge, _: judge.now("joins") and judge.now("unused"),
-    Whereabouts.RETURNING: now("leaves", "Machine"),
-    Whereabouts.UNREACHABLE: _counts_as_unreachable,
-    Whereabouts.NOT_CONFIRMED: hedge,
-    Whereabouts.USED_BY_OTHER: now("shared"),
-    Whereabouts.UNKNOWN: hedge,
-    state_words.LATE: hedge,
-    state_words.NOT_READY: both(now("joins", "silent", "unused"), hedge),
-    state_words.WITHOUT_MANAGER: lambda judge, _: BLOCKERS[Blocker.MANAGER](judge, None),
-    state_words.WITHOUT_CLUSTER_API: lambda judge, _: BLOCKERS[Blocker.CLUSTER_API](judge, None),
+    Word.LENT: now("runs"),
+    Word.BACK: now("free"),
+    Word.JOINING: lambda judge, _: judge.now("joins") and judge.now("unused"),
+    Word.RETURNING: now("leaves", "Machine"),
+    Word.UNREACHABLE: _counts_as_unreachable,
+    Word.NOT_CONFIRMED: hedge,
+    Word.USED_BY_OTHER: now("shared"),
+    Word.UNKNOWN: hedge,
+    Word.LATE: hedge,
+    Word.NOT_READY: both(now("joins", "silent", "unused"), hedge),
+    Word.WITHOUT_MANAGER: lambda judge, _: BLOCKERS[Blocker.MANAGER](judge, None),
+    Word.WITHOUT_CLUSTER_API: lambda judge, _: BLOCKERS[Blocker.CLUSTER_API](judge, None),
 }
 
 

@@ -22,8 +22,9 @@ from fivespot.views.blockers import Blocker
 from fivespot.views.explanation.brief import brief
 from fivespot.views.facts import Claim
 from fivespot.views.report.rows import build_report
-from fivespot.views.state_words import LATE, counted
+from fivespot.views.server import Word
 from fivespot.views.tree import whole_tree
+from fivespot.views.wording import counted
 from support.targets import TABLE
 
 from . import truth_claims as claims
@@ -99,7 +100,7 @@ def of_why(host, answer):
     return [
         *_of_facts("why", host, said),
         _of_word("why", host, facts.word),
-        *_of_blocker("why", host, facts.blocker),
+        *_of_blocker("why", host, facts.state.blocker),
         Statement("why", host, f"To do: {short.to_do}", claims.hedge if short.needed else _nothing_to_do),
         Statement("why", host, f"{lines} lines", is_short),
     ]
@@ -299,6 +300,6 @@ async def of_history(session, rows):
         periods = (row.get("past") or {}).get("periods", ())
         drawn = any(period[5] for period in periods) or any(label == "Late" for *_, label in row.get("seen", ()))
         number = counted_late[row["name"]]
-        differs = None if drawn == bool(number) or row["word"] == LATE else f"{UNKNOWN} the report counts {number}"
+        differs = None if drawn == bool(number) or row["word"] == Word.LATE else f"{UNKNOWN} the report counts {number}"
         statements.append(Statement("history", row["name"], f"late: {drawn}", lambda *_, truth=differs: truth))
     return statements

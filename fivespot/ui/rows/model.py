@@ -13,8 +13,8 @@ from fivespot.lending.owners import Owners
 from fivespot.lending.problems import Code, Problem
 from fivespot.lending.status import read_instant
 from fivespot.views.plain_words import plain
+from fivespot.views.server import Word
 from fivespot.views.urgency import urgency_of
-from fivespot.views.whereabouts import Whereabouts
 
 from .past import NO_PAST
 
@@ -179,7 +179,7 @@ class MachineRow(_Row, frozen=True, tag="machine"):
     def unusual(self) -> Unusual:
         """What its history will call the present, if status keeps no record of that."""
         problem = next((each for each in self.shown if each.code == Code.LATE), None)
-        if self.word == Whereabouts.UNREACHABLE or (problem is None and self.state == "error"):
+        if self.word == Word.UNREACHABLE or (problem is None and self.state == "error"):
             problem = next(iter(self.shown), None)
         if problem is not None:
             return problem.look, problem.label

@@ -9,9 +9,8 @@ from fivespot.api import Reason
 from fivespot.contract.late import NODE_LOST, NOT_READY_IN_TIME, TEARDOWN_OVERDUE
 from fivespot.lending.problems import Code
 from fivespot.views.blockers import Blocker
-from fivespot.views.state_words import LATE
+from fivespot.views.server import Word
 from fivespot.views.urgency import Urgency
-from fivespot.views.whereabouts import Whereabouts
 
 from .model import RowProblem, ShownProblem
 
@@ -64,8 +63,8 @@ def shown_problems(problems: Sequence[RowProblem], word: str) -> tuple[ShownProb
     """Return the problems to show of a machine that is counted under a word, the most urgent first."""
     named = [(each, _name(each)) for each in problems if each.code in _BY_CODE or each.severity != "note"]
     # A drain that takes its course after a deadline that came unannounced is not called late.
-    named = [(each, name) for each, name in named if name.kind != "late" or word == LATE]
-    if word == Whereabouts.UNREACHABLE:
+    named = [(each, name) for each, name in named if name.kind != "late" or word == Word.LATE]
+    if word == Word.UNREACHABLE:
         named = _with_one_unreachable(named)
     shown = [
         ShownProblem(each.code, each.reason, each.text, each.urgency, kind, label, _LOOKS[kind])

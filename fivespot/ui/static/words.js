@@ -1,4 +1,4 @@
-// The values of a row's `word` (views/state_words.py) and `blocker` (views/blockers.py). Pure.
+// The values of a row's `word` and `blocker`, as in views/server.py. Pure.
 
 export const LENT = "lent";
 export const JOINING = "joining";

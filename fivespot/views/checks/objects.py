@@ -17,7 +17,7 @@ from fivespot.lending.status import Status
 from fivespot.providers.registry import SHIPPED
 from fivespot.runtime import Object, Resource
 from fivespot.runtime.objects import rfc3339
-from fivespot.views.blockers import Blocker, blocker_of
+from fivespot.views.blockers import Blocker
 from fivespot.views.leaders import CLUSTER_API_LEASE, NO_LAPSE, Leaders
 from fivespot.views.plain_words import plain
 from fivespot.views.reader import ClusterReader, list_schedules, optional_lendings, with_fault_below
@@ -232,7 +232,7 @@ def _finding_text(lending: LendingSummary, problem: Problem) -> str:
     if problem.code is Code.AT_RISK:
         fault = describe_risk(fault, lending.status.handback_deadline)
     said = (sentence(text) for text in (fault, _delay_cause(lending, problem)) if text)
-    return " ".join((f"{subject} is {lending.state_word}.", *said))
+    return " ".join((f"{subject} is {lending.word}.", *said))
 
 
 def _blocking(lending: LendingSummary) -> Problem | None:
@@ -256,7 +256,7 @@ def _delay_cause(lending: LendingSummary, problem: Problem) -> str:
         return held.message
     failure = health.problem(Code.FAILED)
     report = plain(failure.message if failure else lending.status.message)
-    is_stale = blocker_of(lending.status, health) is Blocker.MANAGER
+    is_stale = lending.blocker is Blocker.MANAGER
     return f"the last report was that {report}" if report and is_stale else report
 
 

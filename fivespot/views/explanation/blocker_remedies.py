@@ -8,22 +8,21 @@ from typing import Final
 from fivespot.api import Reason, names
 from fivespot.api.names import RefusalCode
 from fivespot.contract.guard import TAKE_BACK_COMMAND
-from fivespot.lending.health import Health
 from fivespot.lending.join_errors import LOST_ADVICE
 from fivespot.lending.problems import Code
-from fivespot.views.blockers import Blocker, guard_stop_times
+from fivespot.views.blockers import Blocker
 from fivespot.views.explanation.judge import Evaluated
 from fivespot.views.explanation.verdict import MACHINES, Remedy, edit_spec
 from fivespot.views.leaders import CLUSTER_API_LEASE
-from fivespot.views.whereabouts import Whereabouts, whereabouts
+from fivespot.views.server import ServerState, Word
 
 SEE_MANAGER: Final = f"kubectl -n {names.SYSTEM_NAMESPACE} get deployments,pods,leases"
 SERVICE_ACCOUNT: Final = f"system:serviceaccount:{names.SYSTEM_NAMESPACE}:5spot-controller"
 
 
-def blocker_remedies(evaluated: Evaluated, health: Health, blocker: Blocker | None) -> Iterator[Remedy]:
+def blocker_remedies(evaluated: Evaluated, state: ServerState) -> Iterator[Remedy]:
     """Yield the remedy for what blocks a machine, and the way to get its server back meanwhile."""
-    head, status = evaluated.snapshot.head, evaluated.shown
+    head, status, blocker = evaluated.snapshot.head, state.status, state.blocker
     if blocker is Blocker.MANAGER and evaluated.around.leaders.left_together:
         advice = "check that the API server accepts writes, and that etcd has space; the manager's log has the error"
         yield Remedy("CheckAPIServer", advice, f"kubectl -n {names.SYSTEM_NAMESPACE} logs deployment/5spot-controller")
@@ -42,14 +41,14 @@ def blocker_remedies(evaluated: Evaluated, health: Health, blocker: Blocker | No
         yield next(refusal_remedies(evaluated, status.message_reason), Remedy("CheckAPIServer", advice, command))
     elif blocker is Blocker.DUPLICATE:
         yield edit_spec("EditSpec", "if one of the two is a mistake, correct its address and hostID or remove it", head)
-    elif whereabouts(status, health) is Whereabouts.UNREACHABLE and status.has_objects:
+    elif state.place is Word.UNREACHABLE and status.has_objects:
         # Later only a confirmation or a join ends the warning, and the remedy for the hand-back says so.
         advice = "check its power and network; to see what its guard has done, run on the server"
         yield Remedy("CheckServer", advice, "fivespot-host status")
-    elif blocker is Blocker.SERVER and health.problem(Code.BLOCKED):
+    elif blocker is Blocker.SERVER and state.health.problem(Code.BLOCKED):
         advice = f"{LOST_ADVICE}; to see what Cluster API reports" if status.node else "see what the join waits for"
         yield Remedy("DescribeMachine", advice, f"kubectl -n {head.namespace} describe {MACHINES} {head.name}")
-    yield from _take_back(evaluated, health, blocker)
+    yield from _take_back(evaluated, state)
 
 
 def refusal_remedies(evaluated: Evaluated, reason: str) -> Iterator[Remedy]:
@@ -79,15 +78,15 @@ def refusal_remedies(evaluated: Evaluated, reason: str) -> Iterator[Remedy]:
         yield edit_spec("EditSpec", "correct its spec", evaluated.snapshot.head)
 
 
-def _take_back(evaluated: Evaluated, health: Health, blocker: Blocker | None) -> Iterator[Remedy]:
-    status, want = evaluated.shown, evaluated.plan.want
-    is_unreachable = whereabouts(status, health) is Whereabouts.UNREACHABLE
+def _take_back(evaluated: Evaluated, state: ServerState) -> Iterator[Remedy]:
+    status, health, blocker, want = state.status, state.health, state.blocker, evaluated.plan.want
+    is_unreachable = state.place is Word.UNREACHABLE
     is_asked_back = want.down and status.has_machine and not health.back
     # The guard of an unreachable server keeps the deadline that it has heard, but knows of no order since.
     is_cut_off = (status.node and health.problem(Code.BLOCKED)) or (is_unreachable and not want.by_schedule)
     no_drain_begins = blocker in (Blocker.MANAGER, Blocker.CLUSTER_API, Blocker.API_SERVER)
     stays_lent = no_drain_begins or (blocker is Blocker.SERVER and is_cut_off)
-    stops = guard_stop_times(status, health, blocker)
+    stops = state.guard_stop_times
     guard_has_acted = bool(stops) and all(stop is not None and stop <= evaluated.snapshot.now for stop in stops)
     if is_asked_back and stays_lent and health.guard is not None and not guard_has_acted:
         unseen = ", which shows here only once Cluster API acts" if blocker is Blocker.CLUSTER_API else ""

@@ -10,7 +10,7 @@ from fivespot.views.explanation.explain import Explanation
 from fivespot.views.explanation.opening import Opening
 from fivespot.views.explanation.verdict import Remedy, Settled
 from fivespot.views.facts import Claim, Fact
-from fivespot.views.whereabouts import Whereabouts
+from fivespot.views.server import Word
 from fivespot.views.wording import sentence
 
 _REMARKS: Final = (ConditionType.CALENDAR_ENDING, ConditionType.UP_TO_DATE, ConditionType.UNSUPPORTED_FIELDS)
@@ -64,7 +64,7 @@ def _remarks(explanation: Explanation) -> tuple[Fact, ...]:
     remarks = []
     if health.back and health.vacated is not None:
         remarks.append(Fact(Claim.RECEIPT, health.vacated))
-    if facts.word == Whereabouts.RETURNING and opening.problem is None:
+    if facts.word == Word.RETURNING and opening.problem is None:
         remarks.append(facts.progress)
     remarks += opening.also
     remarks += (Fact(Claim.REMARK, words=each.message) for each in explanation.also if each.type in _REMARKS)
@@ -77,7 +77,7 @@ def _needs_attention(explanation: Explanation, remedy: Remedy | None) -> bool:
     """Whether it would be wrong to say that there is nothing to do."""
     return bool(
         explanation.opening.problem
-        or explanation.circumstances.blocker
+        or explanation.circumstances.state.blocker
         or explanation.health.problem(Code.HELD)
         or explanation.settled is Settled.CANNOT_TELL
         or explanation.schedule_warnings

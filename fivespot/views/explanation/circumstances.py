@@ -17,10 +17,10 @@ from fivespot.contract.quoting import as_typed
 from fivespot.lending.controls import Want
 from fivespot.lending.former_names import is_leaving
 from fivespot.lending.status import Status
-from fivespot.views.blockers import Blocker
 from fivespot.views.explanation.judge import Evaluated
 from fivespot.views.facts import Claim, Fact
 from fivespot.views.plain_words import plain
+from fivespot.views.server import ServerState, Word
 from fivespot.views.times import Return, is_sure_to_lend
 from fivespot.views.wording import verdict_phrase
 
@@ -45,9 +45,8 @@ class Circumstances:
 
     name: str
     now: datetime
-    status: Status
-    word: str
-    blocker: Blocker | None
+    state: ServerState
+    word: Word
     decision: Fact | None
     overruled: bool
     hold: str
@@ -59,30 +58,24 @@ class Circumstances:
     running: bool
     deleting: bool
 
-    @property
-    def stuck(self) -> bool:
-        """Whether a lending cannot end as planned. A duplicate only keeps the next one from beginning."""
-        return self.blocker not in (None, Blocker.DUPLICATE)
 
-
-def circumstances(evaluated: Evaluated, name: str, word: str, blocker: Blocker | None, unknown: str) -> Circumstances:
+def circumstances(evaluated: Evaluated, name: str, state: ServerState, unknown: str) -> Circumstances:
     """Gather the inputs of the opening sentences. ``unknown`` says why the evaluation is uncertain, if it is."""
     snapshot, status = evaluated.snapshot, evaluated.shown
     machine, hold, close = snapshot.machine, snapshot.own_pause, evaluated.announced
     hold_end = hold.until if hold is not None else None
-    next_lending = _next_lending(evaluated) if blocker is None else None
+    next_lending = _next_lending(evaluated) if state.blocker is None else None
     return Circumstances(
         name=name,
         now=snapshot.now,
-        status=status,
-        word=word,
-        blocker=blocker,
+        state=state,
+        word=(evaluated.report if evaluated.report.unattended else state).word,
         decision=_decision(evaluated, next_lending and next_lending.at),
         overruled=not evaluated.plan.want.by_schedule,
         hold=clean(_describe_pause(evaluated, status), _MAX_TEXT_BYTES),
         progress=_quoting(Claim.REMARK, status.message) if unknown else _progress(evaluated),
         unknown=clean(unknown, _MAX_TEXT_BYTES),
-        ending=evaluated.ending if blocker in (None, Blocker.DUPLICATE) else None,
+        ending=None if state.stuck else evaluated.ending,
         may_go_on=evaluated.plan.verdict.active and bool(hold_end and close and close < hold_end),
         next_lending=next_lending,
         deleting=snapshot.head.deleting,

@@ -23,7 +23,7 @@ from fivespot.views.blockers import Blocker
 from fivespot.views.explanation.circumstances import Circumstances
 from fivespot.views.explanation.judge import Evaluated
 from fivespot.views.facts import Claim, Fact
-from fivespot.views.state_words import LATE
+from fivespot.views.server import Word
 from fivespot.views.times import is_sure_to_lend
 
 
@@ -34,25 +34,25 @@ def coming(evaluated: Evaluated, facts: Circumstances) -> list[Fact]:
     if snapshot.own_pause is not None and snapshot.own_pause.until is not None:
         events.append(Fact(Claim.HOLD_ENDS, snapshot.own_pause.until, minor=True))
     frozen = evaluated.forecast.decision_at(snapshot.now).freezes
-    if not frozen and not facts.stuck:
-        events += _grace_events(facts) if facts.status.next_cleanup is not None else _timer_events(evaluated)
-    if facts.blocker is Blocker.API_SERVER:
+    if not frozen and not facts.state.stuck:
+        events += _grace_events(facts) if facts.state.status.next_cleanup is not None else _timer_events(evaluated)
+    if facts.state.blocker is Blocker.API_SERVER:
         retry = "the step is retried within 5 min, or at once if something changes that could help"
         events.append(Fact(Claim.REMARK, words=retry))
     if not frozen and evaluated.plan.want.by_schedule:
         events += _schedule_events(evaluated, facts)
-    if not facts.stuck:
+    if not facts.state.stuck:
         events += _deadline_events(evaluated, facts)
     if not snapshot.head.deleting:
-        events += _after_an_extension(evaluated) if facts.blocker is None else ()
+        events += _after_an_extension(evaluated) if facts.state.blocker is None else ()
         events += _booking_events(evaluated)
         events += _reclaim_events(evaluated, facts)
     return sorted(events, key=lambda event: event.at or snapshot.now)
 
 
 def _grace_events(facts: Circumstances) -> Iterator[Fact]:
-    end = facts.status.next_cleanup
-    if facts.status.message_reason == Reason.DELETION_RATE_LIMITED:
+    end = facts.state.status.next_cleanup
+    if facts.state.status.message_reason == Reason.DELETION_RATE_LIMITED:
         yield Fact(Claim.RATE_LIMIT_ALLOWS, end)
     else:
         drains = facts.ending is not None and facts.ending.drain == end
@@ -78,7 +78,7 @@ def _schedule_events(evaluated: Evaluated, facts: Circumstances) -> Iterator[Fac
     resolution, name = snapshot.world.resolution, snapshot.spec.schedule.name
     if isinstance(resolution, Unresolved):
         yield Fact(Claim.REMARK, words="its schedule is read again on every change, and every minute", minor=True)
-    if not isinstance(resolution, Resolved) or evaluated.unattended:
+    if not isinstance(resolution, Resolved) or evaluated.report.unattended:
         return
     if at is None or at <= snapshot.now:
         return
@@ -90,18 +90,18 @@ def _schedule_events(evaluated: Evaluated, facts: Circumstances) -> Iterator[Fac
 
 def _effect_of_opening(evaluated: Evaluated, facts: Circumstances, at: datetime) -> Claim | None:
     """Return what the next opening of its schedule does to a machine; None if nothing can be promised."""
-    is_late = facts.word == LATE
+    is_late = facts.word == Word.LATE
     if evaluated.forecast.kept_by_owner(at):
-        return None if facts.stuck or is_late else Claim.OPENS_DURING_BOOKING
+        return None if facts.state.stuck or is_late else Claim.OPENS_DURING_BOOKING
     if evaluated.short_window is not None:
-        return None if facts.stuck else Claim.OPENS_TOO_BRIEFLY
-    if facts.blocker not in (None, Blocker.SERVER):
+        return None if facts.state.stuck else Claim.OPENS_TOO_BRIEFLY
+    if facts.state.blocker not in (None, Blocker.SERVER):
         return None
-    if facts.status.condition(ConditionType.START_MISSED).is_true:
+    if facts.state.status.condition(ConditionType.START_MISSED).is_true:
         return Claim.OPENS_AND_RETRIES
-    if facts.blocker is Blocker.SERVER:
+    if facts.state.blocker is Blocker.SERVER:
         return Claim.OPENS_IF_IT_ANSWERS
-    if is_late or facts.status.condition(ConditionType.LAUNCHABLE).is_false:
+    if is_late or facts.state.status.condition(ConditionType.LAUNCHABLE).is_false:
         return None
     if _in_grace_at(facts, at):
         return Claim.OPENS_DURING_GRACE
@@ -126,14 +126,16 @@ def _closing(evaluated: Evaluated, facts: Circumstances, close: datetime) -> Fac
 
 def _in_grace_at(facts: Circumstances, at: datetime) -> bool:
     """Whether a grace period is under way, and lasts until an instant."""
-    return not facts.stuck and facts.status.next_cleanup is not None and at <= facts.status.next_cleanup
+    return (
+        not facts.state.stuck and facts.state.status.next_cleanup is not None and at <= facts.state.status.next_cleanup
+    )
 
 
 def _deadline_events(evaluated: Evaluated, facts: Circumstances) -> Iterator[Fact]:
     snapshot, ending = evaluated.snapshot, facts.ending
-    if ending is None or facts.status.handback_deadline is None:
+    if ending is None or facts.state.status.handback_deadline is None:
         return
-    is_new = facts.running and snapshot.now < ending.drain and ending.drain != facts.status.next_cleanup
+    is_new = facts.running and snapshot.now < ending.drain and ending.drain != facts.state.status.next_cleanup
     schedule = snapshot.spec.schedule
     awaits_verdict = snapshot.deadline.state is DeadlineState.UNCONFIRMED and not snapshot.terms.hands_back_on_failure
     if is_new and awaits_verdict:

@@ -28,7 +28,7 @@ from fivespot.lending.problems import WORKLOAD_CONDITIONS, Code
 from fivespot.lending.servers import server_of
 from fivespot.lending.status import Status, mapping_at, read_instant
 from fivespot.runtime.objects import rfc3339
-from fivespot.views.blockers import NO_MANAGER, NOTHING_KNOWN, blocker_of
+from fivespot.views.blockers import NO_MANAGER, NOTHING_KNOWN
 from fivespot.views.explanation.circumstances import Circumstances, circumstances
 from fivespot.views.explanation.coming import coming
 from fivespot.views.explanation.judge import Evaluated
@@ -39,7 +39,6 @@ from fivespot.views.explanation.verdict import Remedy, Settled, followable
 from fivespot.views.facts import Fact
 from fivespot.views.schedule_warnings import warnings_for_machines
 from fivespot.views.shown_problems import server_to_check, with_changed_host_id
-from fivespot.views.state_words import state_word
 from fivespot.views.summaries import summarize_machine
 from fivespot.views.wording import SIBLING, address_of, verdict_word, whose
 
@@ -162,11 +161,9 @@ def explain(evaluated: Evaluated, user: str = "") -> Explanation:
     late = _late_condition(evaluated, health)
     name = f"{snapshot.head.namespace}/{snapshot.head.name}"
     unknown = (message or _schedule_read_error(snapshot)) if evaluated.uncertain else ""
-    blocker = blocker_of(evaluated.shown, health)
-    counted_as = (evaluated.reported, evaluated.reported_health) if evaluated.unattended else (evaluated.shown, health)
-    word = state_word(*counted_as, evaluated.inputs, snapshot.now)
-    facts = circumstances(evaluated, f"{name} ({owned})" if owned else name, word, blocker, unknown)
-    advice = followable(remedies(evaluated, health, blocker, user), snapshot.head)
+    state = replace(evaluated.report, status=evaluated.shown, health=health)
+    facts = circumstances(evaluated, f"{name} ({owned})" if owned else name, state, unknown)
+    advice = followable(remedies(evaluated, state, user), snapshot.head)
     machine = snapshot.machine
     return Explanation(
         machine=name,
@@ -223,15 +220,16 @@ def _sibling_should_have_left(evaluated: Evaluated) -> bool:
 
 def _present_health(evaluated: Evaluated) -> Health:
     """Return the health from the dry run, or from the stored status if that is the one to go by."""
-    health = evaluated.reported_health if evaluated.shown is evaluated.reported else _merged_health(evaluated)
-    health = evaluated.around.with_handback(health)
+    if evaluated.shown is evaluated.reported:
+        return evaluated.report.health
+    health = evaluated.around.with_handback(_merged_health(evaluated))
     return with_changed_host_id(health, evaluated.status.unconfirmed, server_of(mapping_at(evaluated.body, "spec")))
 
 
 def _merged_health(evaluated: Evaluated) -> Health:
     """Return the health from the dry run, plus what blocks it and the problems that only the controller can detect."""
     head = evaluated.snapshot.head
-    fresh, reported = health_of(evaluated.status, head.generation), evaluated.reported_health
+    fresh, reported = health_of(evaluated.status, head.generation), evaluated.report.health
     # Whether a start is late depends on the manager's default timeout.
     by_code = {each.code: each for each in fresh.problems if each.reason != NOT_READY_IN_TIME}
     sees_less = reported.current and any(each.hides_cluster_api for each in evaluated.unread)
@@ -247,7 +245,7 @@ def _merged_health(evaluated: Evaluated) -> Health:
         )
         if read_failed or is_unseen or still_late or still_fails or needs_report:
             by_code[each.code] = each
-    if evaluated.unattended:
+    if evaluated.report.unattended:
         by_code.setdefault(Code.OUT_OF_DATE, NO_MANAGER)
     if Code.LATE in by_code:
         by_code.pop(Code.AT_RISK, None)

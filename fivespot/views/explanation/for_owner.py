@@ -29,7 +29,7 @@ def by_report(explanation: Explanation, machine: LendingSummary, owner: Identity
     :param owner: the user, if they have only the owner's role. They get only advice that an owner can follow.
     """
     health, status = explanation.health, machine.status
-    if not health.current and explanation.circumstances.blocker is None:
+    if not health.current and explanation.circumstances.state.blocker is None:
         return explanation
     # A missing right matters only where the report leaves a problem unexplained, so it comes last.
     rights = [each for each in explanation.remedies if each.code == "CheckOwnRight"]

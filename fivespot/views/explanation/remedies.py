@@ -28,7 +28,6 @@ from fivespot.contract.late import HANDBACK_OVERDUE, NODE_LOST, NOT_READY_IN_TIM
 from fivespot.lending.child_kinds import KUBEADM_CONFIG
 from fivespot.lending.cluster_api import Known
 from fivespot.lending.controls import Want
-from fivespot.lending.health import Health
 from fivespot.lending.join_errors import LOST_ADVICE, JoinError, read_join_error
 from fivespot.lending.problems import Code
 from fivespot.lending.servers import server_of
@@ -42,8 +41,8 @@ from fivespot.views.explanation.judge import Evaluated
 from fivespot.views.explanation.live import Unread
 from fivespot.views.explanation.schedule_remedies import remedy_below
 from fivespot.views.explanation.verdict import CLUSTERS, MACHINES, Remedy, edit_spec, solving
+from fivespot.views.server import ServerState, Word
 from fivespot.views.shown_problems import changed_host_id
-from fivespot.views.whereabouts import Whereabouts, whereabouts
 from fivespot.views.wording import server_of_handback
 
 _OWN: Final = names.PLURAL
@@ -60,11 +59,12 @@ _FAULTS_OF_SPEC: Final = (
 )
 
 
-def remedies(evaluated: Evaluated, health: Health, blocker: Blocker | None, user: str = "") -> Iterator[Remedy]:
+def remedies(evaluated: Evaluated, state: ServerState, user: str = "") -> Iterator[Remedy]:
     """Yield the remedies that apply, the most important first. Of the objects, commands contain only names."""
+    health, blocker = state.health, state.blocker
     yield from _for_denied_reads(evaluated)
     # Nothing else helps while something blocks the machine.
-    yield from solving(blocker_remedies(evaluated, health, blocker), *Code)
+    yield from solving(blocker_remedies(evaluated, state), *Code)
     if (handback := evaluated.around.handback) is not None and handback.problem in health.problems:
         advice, command = "see how to check its server", f"fivespot why {handback.reported_by}"
         yield Remedy("ExplainMachine", advice, command, solves=(Code.NOT_CONFIRMED,))
@@ -81,7 +81,7 @@ def remedies(evaluated: Evaluated, health: Health, blocker: Blocker | None, user
         yield from solving(_for_failing_schedule(evaluated), Code.NO_VERDICT, Code.AT_RISK, Code.OUT_OF_DATE)
     yield from solving(_for_failed_creation(evaluated), Code.FAILED, Code.NOT_LAUNCHABLE)
     if blocker not in (Blocker.MANAGER, Blocker.CLUSTER_API, Blocker.API_SERVER):
-        yield from solving(_for_stalled_provider(evaluated, health), Code.FAILED, Code.LATE)
+        yield from solving(_for_stalled_provider(evaluated, state), Code.FAILED, Code.LATE)
         yield from solving((*_for_slow_machine(evaluated), *_for_late_machine(evaluated)), Code.LATE)
     yield from solving(_for_unlaunchable_machine(evaluated), Code.NOT_LAUNCHABLE, Code.UNKNOWN_FIELDS, Code.FAILED)
     yield from solving(_for_missed_start(evaluated), Code.START_MISSED)
@@ -182,7 +182,7 @@ def _for_failed_creation(evaluated: Evaluated) -> Iterator[Remedy]:
         yield edit_spec("EditSpec", "correct its spec", snapshot.head)
     if plan.phase is Phase.ERROR and plan.want is Want.ACTIVE:
         yield from _name_conflicts_and_unusable_kinds(evaluated)
-    if evaluated.remembered and plan.phase is Phase.ERROR and not evaluated.reported_health.request_fails:
+    if evaluated.remembered and plan.phase is Phase.ERROR and not evaluated.report.health.request_fails:
         yield from refusal_remedies(evaluated, plan.reason)
 
 
@@ -205,7 +205,7 @@ def _for_slow_machine(evaluated: Evaluated) -> Iterator[Remedy]:
         yield Remedy("DescribeMachine", advice, f"kubectl -n {namespace} describe {MACHINES} {name}")
 
 
-def _for_stalled_provider(evaluated: Evaluated, health: Health) -> Iterator[Remedy]:
+def _for_stalled_provider(evaluated: Evaluated, state: ServerState) -> Iterator[Remedy]:
     """Yield remedies for the bootstrap or infrastructure object on which provisioning or deletion is stuck."""
     plan = evaluated.plan
     head = evaluated.snapshot.head
@@ -214,7 +214,7 @@ def _for_stalled_provider(evaluated: Evaluated, health: Health) -> Iterator[Reme
         return
     describe = f"kubectl -n {head.namespace} describe {child.resource.qualified} {head.name}"
     repairs = {repair.command: repair.advice for repair in plan.repairs}
-    if plan.reason == Reason.DELETION_STALLED and whereabouts(evaluated.shown, health) is Whereabouts.UNREACHABLE:
+    if plan.reason == Reason.DELETION_STALLED and state.place is Word.UNREACHABLE:
         # Nothing is wrong with the provider's object.
         repairs.pop(f"kubectl -n {head.namespace} edit {child.resource.qualified} {head.name}", None)
     repairs.setdefault(describe, f"see what the provider of {child} reports")

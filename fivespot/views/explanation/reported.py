@@ -13,7 +13,7 @@ from fivespot.contract.late import HANDBACK_OVERDUE
 from fivespot.lending.causes import CauseKeys, grouped
 from fivespot.lending.health import OUTRANK_SCHEDULE, OutOfDateReason
 from fivespot.lending.kinds import CAPACITIES, Children
-from fivespot.lending.problems import REMARKS, Code
+from fivespot.lending.problems import REMARKS, Code, cannot_scale
 from fivespot.lending.status import HostNote, text_at
 from fivespot.runtime import ApiError, ConfigError, Object
 from fivespot.runtime.objects import group_of, rfc3339
@@ -26,11 +26,10 @@ from fivespot.views.leaders import NO_LAPSE
 from fivespot.views.plain_words import plain
 from fivespot.views.reader import ClusterReader, ScheduleState, schedule_state, set_of
 from fivespot.views.shown_problems import problem_line, problems_line
-from fivespot.views.state_words import cannot_scale, counted
 from fivespot.views.summaries import LendingSummary, ScheduleSummary, health_json, summarize_machine
 from fivespot.views.surroundings import LendingReader
 from fivespot.views.urgency import Urgency
-from fivespot.views.wording import count, natural, sentence, stable_word
+from fivespot.views.wording import count, counted, natural, sentence, stable_word
 
 _NOTED_WAITS: Final = (Reason.WAITING_FOR_SERVER, Reason.SERVER_TAKEN_BACK)
 """The reasons in a set's ``status.trouble`` that already say why a host does not follow its schedule."""

@@ -156,7 +156,7 @@ def test_a_server_that_is_cut_off_is_one_finding_in_the_words_of_why(lab):
     [problem] = lab.rig.json("why lab-1")["health"]["problems"]
     rows, picture = board_of(lab)
     assert (found["code"], found["severity"]) == ("Blocked", "warning")
-    assert rows["lab-1"].state_word in found["problem"]
+    assert rows["lab-1"].word in found["problem"]
     assert problem["reason"] not in found["problem"]
     assert problem["message"] in lab.rig.json("timeline lab-1")["machines"][0]["note"]
     assert f"  {counts_of_why(lab)} " in picture
@@ -189,7 +189,7 @@ def test_top_learns_from_the_lease_that_the_manager_has_gone_and_is_back(lab, mo
 
         async def words_after(seconds):
             await asyncio.sleep(seconds)
-            return {row.state_word for row in top._board.rows_at(cluster.clock.now()) if row.set_name}
+            return {row.word for row in top._board.rows_at(cluster.clock.now()) if row.set_name}
 
         seen = [await words_after(10), await words_after(100)]
         renewal = merge_patch({"spec": {"renewTime": rfc3339_micro(cluster.clock.now())}})

@@ -127,7 +127,7 @@ def test_why_tree_and_top_agree(seen, now):
         elif not row.health.current or (kind is SETS and not branch["ok"]):
             assert mark == "changing"
         else:
-            assert mark == (row.state_word if row.state_word in ("lent", "back") else "changing")
+            assert mark == (row.word if row.word in ("lent", "back") else "changing")
         assert all(each["message"] in branch["detail"] for each in to_be_shown(health))
         if any(each["severity"] == "error" for each in health["problems"]):
             assert answer["verdict"] != "AsWanted"

@@ -25,7 +25,7 @@ from fivespot.lending.former_names import unexpired_reclaims
 from fivespot.lending.server_view import Servers, read_binding
 from fivespot.runtime import Clock, FivespotError, Key, Object
 from fivespot.runtime.objects import rfc3339
-from fivespot.views.blockers import Blocker, guard_stop_times
+from fivespot.views.blockers import Blocker
 from fivespot.views.explanation.explain import Explanation, explain
 from fivespot.views.explanation.for_owner import by_report, is_denied
 from fivespot.views.explanation.judge import Evaluated, judge_object, with_surroundings
@@ -33,10 +33,10 @@ from fivespot.views.explanation.live import LiveInputs, SharedReads
 from fivespot.views.explanation.verdict import Settled
 from fivespot.views.facts import Claim, Fact, joined
 from fivespot.views.leaders import lapsed, read_leases
+from fivespot.views.server import Word
 from fivespot.views.summaries import summarize_machine
 from fivespot.views.surroundings import LendingReader
 from fivespot.views.unreported import unreported_control
-from fivespot.views.whereabouts import Whereabouts, whereabouts
 
 from .annotation import Annotator, Outcome
 from .booking_events import booking_events
@@ -134,11 +134,15 @@ class _Preview:
         if explanation.settled is Settled.CANNOT_TELL:
             return None
         place, events = explanation.opening.place, explanation.next
-        if booking is None and explanation.reason == Reason.GRACE_PERIOD_ACTIVE and not explanation.circumstances.stuck:
+        if (
+            booking is None
+            and explanation.reason == Reason.GRACE_PERIOD_ACTIVE
+            and not explanation.circumstances.state.stuck
+        ):
             # The end of the grace period is among the events.
             place = ()
         if booking is not None:
-            events = _of_booking(evaluated, booking, stuck=explanation.circumstances.stuck)
+            events = _of_booking(evaluated, booking, stuck=explanation.circumstances.state.stuck)
         elif (successor := evaluated.snapshot.stored.kept_for) and not unexpired_reclaims(
             obj.head.annotations, explanation.at
         ):
@@ -212,16 +216,16 @@ def _of_booking(evaluated: Evaluated, booking: Reclaim, *, stuck: bool) -> tuple
 def _blocked(explanation: Explanation, booking: Reclaim | None) -> str:
     """Say what keeps the change from having its effect, and what to do; "" if nothing does."""
     facts = explanation.circumstances
-    if not facts.stuck and facts.word != Whereabouts.NOT_CONFIRMED:
+    if not facts.state.stuck and facts.word != Word.NOT_CONFIRMED:
         return ""
     said = [fact.what for fact in explanation.opening.cause]
-    stops = guard_stop_times(facts.status, explanation.health, facts.blocker)
-    if booking is not None and booking.start is not None and facts.blocker is Blocker.SERVER and stops:
+    stops = facts.state.guard_stop_times
+    if booking is not None and booking.start is not None and facts.state.blocker is Blocker.SERVER and stops:
         if all(stop is not None and stop <= booking.start for stop in stops):
             return ""
         advice = f"unless the server answers again before the booking, run there: {TAKE_BACK_COMMAND}"
         return "; ".join([*said, advice])
-    is_joining = whereabouts(facts.status, explanation.health) is Whereabouts.JOINING
+    is_joining = facts.state.place is Word.JOINING
     if is_joining and {each.reason for each in explanation.health.needing_attention} <= {Blocker.SERVER}:
         # Nothing shows that the join fails, so there is nothing to report.
         return "; ".join(said)

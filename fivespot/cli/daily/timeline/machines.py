@@ -22,14 +22,16 @@ from fivespot.forecast.situation import Situation, situation_of
 from fivespot.lending.controls import HOLD, Want
 from fivespot.lending.health import health_of
 from fivespot.lending.inputs import read_inputs, unchecked_head
+from fivespot.lending.kinds import MACHINES
 from fivespot.lending.owner_words import RETURN_CODES
 from fivespot.lending.problems import Code
 from fivespot.lending.server_view import Servers, read_binding
 from fivespot.lending.status import Status, text_at, value_at
 from fivespot.runtime import ConfigError
 from fivespot.runtime.objects import group_of, rfc3339
-from fivespot.views.blockers import Surroundings, health_at
+from fivespot.views.blockers import Surroundings
 from fivespot.views.leaders import NO_LAPSE
+from fivespot.views.server import ServerState
 from fivespot.views.shown_problems import problem_line
 from fivespot.views.siblings import SiblingIndex
 from fivespot.views.surroundings import surroundings_of
@@ -196,9 +198,13 @@ def _invalid_timeouts(body: Mapping[str, Any]) -> list[str]:
 
 def _problems(body: Mapping[str, Any], status: Status, around: Surroundings, now: datetime) -> list[str]:
     """Describe what is late, at risk, missed, not confirmed or blocked. The table would suggest that all is well."""
-    reported = health_of(status, value_at(body, "metadata", "generation"))
-    health = health_at(reported, status, read_inputs(unchecked_head(body), body, status), around, now)
-    return [problem_line(problem) for problem in health.problems if problem.code in _CONTRADICT_FORECAST]
+    head = unchecked_head(body)
+    state = ServerState(MACHINES, status, read_inputs(head, body, status), health_of(status, head.generation))
+    return [
+        problem_line(problem)
+        for problem in state.at(now, around).health.problems
+        if problem.code in _CONTRADICT_FORECAST
+    ]
 
 
 def _notes(situation: Situation, status: Status, now: datetime) -> Iterator[str]:

@@ -136,7 +136,7 @@ def _of_schedule(e: ScheduleExplanation, page: _Page) -> Iterator[str]:
     yield from _list(page, "Overrides", e.overrides)
     yield from _list(page, "Refers to", [f"{source}: {state}" for source, state in e.sources.items()])
     yield from _list(page, "Warnings", e.warnings)
-    places = Counter(machine.state_word for machine in e.machines or ())
+    places = Counter(machine.word for machine in e.machines or ())
     machines = ", ".join(f"{number} {place}" for place, number in places.most_common()) or "none refers to it"
     yield from _wrapped(page, "Machines", machines if e.machines is not None else "cannot be listed")
     yield from _list(page, "Used by", [each.name for each in e.others])
@@ -213,7 +213,7 @@ def _in_detail(e: Explanation, page: _Page) -> list[str]:
     lines += _list(page, "Due now", e.due)
     lines += _wrapped(page, "Then" if e.due else "State", _state(e))
     lines += _list(page, "Conditions", [_said(said) for said in dict.fromkeys([e.late, *e.also]) if said])
-    if e.health.back and e.health.vacated is None and e.circumstances.status.created is not None:
+    if e.health.back and e.health.vacated is None and e.circumstances.state.status.created is not None:
         lines += _wrapped(page, "Receipt", "none, so nothing on the server confirms that it is free")
     if e.reported is not None:
         lines += _wrapped(page, "Reported", _reported(e.reported, e.at))

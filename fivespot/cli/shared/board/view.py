@@ -19,10 +19,9 @@ from fivespot.cli.shared.zones import in_one_zone
 from fivespot.lending.causes import CauseKeys, grouped
 from fivespot.lending.kinds import Children, LendableKind
 from fivespot.runtime import Key
-from fivespot.views.state_words import counted
+from fivespot.views.server import Word
 from fivespot.views.summaries import LendingSummary, ScheduleSummary, worst_first
-from fivespot.views.whereabouts import Whereabouts
-from fivespot.views.wording import count, natural, whose
+from fivespot.views.wording import count, counted, natural, whose
 
 from .feed import ActivityFeed, Line
 from .keys import DOWN, PAGE_DOWN, PAGE_UP, UP
@@ -35,7 +34,7 @@ _HELD: Final = ("=", "cyan")
 _FAILED: Final = ("!", "bold red")
 _MARKS: Final = {_FINE: "lent", _OFF: "back", _MOVING: "changing", _HELD: "held", _FAILED: "with a problem"}
 """The mark and style of a row, and its meaning. Marks make the board readable without colours."""
-_MARKS_BY_WORD: Final[dict[str, tuple[str, str]]] = {Whereabouts.LENT: _FINE, Whereabouts.BACK: _OFF}
+_MARKS_BY_WORD: Final[dict[str, tuple[str, str]]] = {Word.LENT: _FINE, Word.BACK: _OFF}
 
 _LEGEND: Final = (
     ("SCHEDULE", "says when machines are wanted; with no verdict they stay as is"),
@@ -310,7 +309,7 @@ def _mark(row: LendingSummary) -> tuple[str, str]:
     hosts_on_their_way = row.kind.children is Children.MEMBERS and not row.health.as_wanted
     if edit_unreported or hosts_on_their_way:
         return _MOVING
-    return _MARKS_BY_WORD.get(row.state_word, _MOVING)
+    return _MARKS_BY_WORD.get(row.word, _MOVING)
 
 
 def _totals(rows: Sequence[LendingSummary]) -> Text:
@@ -318,7 +317,7 @@ def _totals(rows: Sequence[LendingSummary]) -> Text:
     # The hosts of a set have rows of their own, so the set's row would count them a second time.
     servers = [row for row in rows if row.kind.children is not Children.MEMBERS]
     marks = Counter(map(_mark, servers))
-    totals = Text(f"  {counted(row.state_word for row in servers)}")
+    totals = Text(f"  {counted(row.word for row in servers)}")
     for mark in (_FAILED, _HELD):
         if marks[mark]:
             totals += Text.assemble("   ", mark, f" {marks[mark]} {_MARKS[mark]}")

@@ -24,7 +24,7 @@ from fivespot.providers.registry import shipped_resource
 from fivespot.runtime import Cache, ConfigError, FivespotError, Key, Resource, merge_patch
 from fivespot.testing.cluster.transport import ServerTransport
 from fivespot.testing.faults import Fail, Rule
-from fivespot.views.whereabouts import Whereabouts
+from fivespot.views.server import Word
 from harness.providers import provider_crd
 from support.fleet import SCHEDULED_MACHINES, SCHEDULES, SWITCHES
 from support.rig import Rig
@@ -143,7 +143,7 @@ def test_a_watch_prints_changes_only_and_outlives_a_deletion(rig: Rig) -> None:
     assert len(shown) == 1
     rig.of(SWITCHES, "hours").edit(enabled=False)
     rig.wait(15)
-    assert shown[-1].startswith(f"{rig.namespace}/web is {Whereabouts.BACK} ")
+    assert shown[-1].startswith(f"{rig.namespace}/web is {Word.BACK} ")
     rig.delete()
     rig.wait(70)
     assert sum("there is no ScheduledMachine web" in line for line in shown) == 1

@@ -17,7 +17,7 @@ from fivespot.testing.clusterapi.core import MACHINES
 from fivespot.testing.faults import Fail, Rule
 from fivespot.views.facts import Claim, Fact
 from fivespot.views.leaders import CLUSTER_API_LEASE, MANAGER_LEASE
-from fivespot.views.state_words import WITHOUT_MANAGER
+from fivespot.views.server import Word
 from support.ui_fleet import HOURS
 
 pytestmark = pytest.mark.contract("B4.14")
@@ -254,7 +254,7 @@ def test_a_set_says_once_that_its_late_hosts_are_without_a_manager(lab):
     leave_lease(lab, MANAGER_LEASE)
     lab.until(2, "08:00")
     [cause] = why(lab, "sms/lab")["causes"]
-    assert cause["message"].count(WITHOUT_MANAGER) == 1
+    assert cause["message"].count(Word.WITHOUT_MANAGER) == 1
 
 
 @pytest.mark.parametrize(("start", "is_at_risk"), [("2027-03-01T23:00", True), ("2027-03-03T18:00", False)])

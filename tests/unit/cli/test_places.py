@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from fivespot.lending.kinds import SCHEDULED_MACHINES
 from fivespot.runtime import Key
+from fivespot.views.server import Word
 from fivespot.views.summaries import summarize_machine
-from fivespot.views.whereabouts import Whereabouts
 
 
 def test_an_unreachable_server_is_joining_in_the_next_window_until_the_join_is_late(lab):
@@ -15,8 +15,8 @@ def test_an_unreachable_server_is_joining_in_the_next_window_until_the_join_is_l
 
     lab.until(2, "06:40")
     lab.lend({})
-    assert place_at("06:43") is Whereabouts.LENT
+    assert place_at("06:43") is Word.LENT
     lab.set_fault(1, "off")
-    assert place_at("18:59") is Whereabouts.UNREACHABLE
-    assert place_at("19:00:20") is Whereabouts.JOINING
-    assert place_at("19:31") is Whereabouts.UNREACHABLE
+    assert place_at("18:59") is Word.UNREACHABLE
+    assert place_at("19:00:20") is Word.JOINING
+    assert place_at("19:31") is Word.UNREACHABLE
