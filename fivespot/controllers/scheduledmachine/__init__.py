@@ -8,7 +8,7 @@ from importlib import import_module
 from typing import TYPE_CHECKING, Any
 
 from .decide.down import deletion_limit, grace_period
-from .decide.plan import Plan
+from .decide.plan import Plan, Step
 from .observe.booking import reported_booking
 from .observe.protocols import Inputs, NamedKind, ObjectReader
 from .observe.siblings import reported_siblings
@@ -40,6 +40,7 @@ __all__ = [
     "Restrictions",
     "Snapshot",
     "SpecView",
+    "Step",
     "Timings",
     "build",
     "deletion_limit",

@@ -1,31 +1,30 @@
 """Repeats the controller's decision for one machine in another process, for ``why``, ``doctor`` and the UI.
 
-The controller's in-memory state, such as a back-off or a rate limit, is inferred from the status that it wrote.
+It lacks what only the controller's memory has, such as a back-off or a rate limit. The stored status tells of those.
 """
 
 from __future__ import annotations
 
 from collections.abc import Mapping
+from datetime import timedelta
 from functools import partial
 from typing import Any, Final, NamedTuple
 
-from fivespot.api import ConditionType, Phase, Reason, names
+from fivespot.api import ConditionType, Reason, names
 from fivespot.contract import due_wait
 from fivespot.controllers.large_objects import abridged
-from fivespot.lending.status import StatedCondition, Status, read_shortest_grace
+from fivespot.lending.status import Status
 from fivespot.runtime import Client, Clock, ForbiddenError, Head, Object
 from fivespot.runtime.objects import replace
 
-from .decide.decision import decide
-from .decide.down import is_limited
 from .decide.launchable import launch_inputs
-from .decide.plan import CreateChildren, DeleteMachine, Plan
+from .decide.plan import Plan
 from .evaluation import MachineEvaluation, evaluate
 from .observe.booking import reported_booking
 from .observe.live_lookup import LiveLookup
 from .observe.protocols import Inputs
 from .observe.siblings import reported_siblings
-from .observe.snapshot import Answers, CreationDelay, Question, Refusal, Snapshot
+from .observe.snapshot import Answers, Question, Snapshot
 from .observe.spec import SpecView, read_spec
 from .observe.stored_status import StoredStatus, read_stored_status
 from .observe.workload import with_access
@@ -33,12 +32,8 @@ from .observe.world import observe_machine
 from .report.status import build_status
 from .timings import Timings
 
-_DELAYS: Final = (
-    Reason.ACTIVATION_RATE_LIMITED,
-    Reason.NAMESPACE_LIMIT_REACHED,
-    Reason.ADMISSION_POLICY_MISSING,
-    Reason.WAITING_FOR_RESTORE,
-)
+_NO_TIMEOUT: Final = timedelta(days=36500)
+"""Only the manager knows its default of ``spec.readyTimeout``, and so whether a start is late."""
 
 
 class Replay(NamedTuple):
@@ -47,7 +42,6 @@ class Replay(NamedTuple):
     :param status: the computed status. The one on the API server is ``snapshot.stored``.
     :param body: the ScheduledMachine as stored.
     :param unanswered: the question that could not be answered, with the reason.
-    :param remembered: the plan waits because of a refusal or a limit that the controller reported.
     """
 
     snapshot: Snapshot
@@ -55,7 +49,6 @@ class Replay(NamedTuple):
     status: Status
     body: Mapping[str, Any]
     unanswered: str
-    remembered: bool
 
 
 async def replay_decision(
@@ -75,9 +68,8 @@ async def replay_decision(
     error = evaluation.unanswered.error if evaluation.unanswered is not None else None
     if error is not None and not isinstance(error, ForbiddenError):
         raise error
-    snapshot, plan = _with_reported_stop_or_delay(evaluation.snapshot, evaluation.plan)
-    plan, delayed = _with_reported_backoff(snapshot, plan)
-    return Replay(snapshot, plan, Status(build_status(snapshot, plan)), body, _unanswered(evaluation), delayed)
+    snapshot, plan = evaluation.snapshot, evaluation.plan
+    return Replay(snapshot, plan, Status(build_status(snapshot, plan)), body, _unanswered(evaluation))
 
 
 def _has_access(spec: SpecView, status: Status) -> bool:
@@ -91,7 +83,9 @@ def _has_access(spec: SpecView, status: Status) -> bool:
 def _snapshot(
     clock: Clock, inputs: Inputs, head: Head, spec: SpecView, stored: StoredStatus, capi_version: str | None
 ) -> Snapshot:
-    if _has_access(spec, Status(stored.raw)):
+    reported = Status(stored.raw)
+    paused = reported.condition(ConditionType.PAUSED)
+    if _has_access(spec, reported):
         spec = with_access(spec, stored)
     snapshot = Snapshot(
         now=clock.now(),
@@ -101,7 +95,10 @@ def _snapshot(
         stored=stored,
         world=observe_machine(inputs, head, spec, stored, capi_version),
         timings=Timings(),
-        shortest_grace=read_shortest_grace(stored.raw),
+        shortest_grace=reported.shortest_grace,
+        ready_timeout=_NO_TIMEOUT,
+        stopped=paused.message if paused.reason == Reason.STOPPED else "",
+        stop_lease=reported.stop_lease,
         siblings=reported_siblings(stored),
         booking=reported_booking(head.annotations, stored.raw, clock.now()),
     )
@@ -112,40 +109,6 @@ def _snapshot(
     unseen = not head.deleting and names.FINALIZER not in head.finalizers and not stored.phase
     waits = due_wait(snapshot.world.resolution, snapshot.now)
     return replace(snapshot, fresh=unseen and not snapshot.paused, due_wait=waits)
-
-
-def _with_reported_backoff(snapshot: Snapshot, plan: Plan) -> tuple[Plan, bool]:
-    """Decide again with the back-off or deletion rate limit that status reports; also return whether one applies."""
-    reported = Status(snapshot.stored.raw)
-    if not plan.steps or not (cause := _cause(reported)):
-        return plan, False
-    reason, message, stalled = cause.reason, cause.message, cause.type == ConditionType.STALLED
-    deletes = any(isinstance(step, DeleteMachine) for step in plan.steps)
-    if reason == Reason.DELETION_RATE_LIMITED and deletes and is_limited(snapshot, plan.want):
-        slot_time = reported.next_cleanup or snapshot.now
-        return decide(replace(snapshot, deletion_wait=max(1.0, (slot_time - snapshot.now).total_seconds()))), True
-    current, request = reported.observed_generation == snapshot.head.generation, reported.refusal
-    # Observed problems are found again; refusals by the server are taken from status.
-    by_server = reason == Reason.NODE_TAINTS_UNSUPPORTED or request is not None
-    if not by_server or snapshot.stored.phase != Phase.ERROR or not current:
-        return plan, False
-    due = snapshot.monotonic + snapshot.timings.refusal_cap
-    refusal = Refusal("", attempt=1, due=due, reason=reason, message=message, stalled=stalled, request=request)
-    refused = decide(replace(snapshot, refusal=refusal))
-    return (refused, True) if refused.phase is Phase.ERROR else (plan, False)
-
-
-def _with_reported_stop_or_delay(snapshot: Snapshot, plan: Plan) -> tuple[Snapshot, Plan]:
-    """Add the administrator's stop or the delay of a creation, as the controller reported it."""
-    reported = Status(snapshot.stored.raw)
-    paused, cause = reported.condition(ConditionType.PAUSED), _cause(reported)
-    if paused.reason == Reason.STOPPED:
-        snapshot = replace(snapshot, stopped=paused.message, stop_lease=reported.stop_lease)
-        return snapshot, decide(snapshot)
-    if cause.reason in _DELAYS and any(isinstance(step, CreateChildren) for step in plan.steps):
-        snapshot = replace(snapshot, creation_delay=CreationDelay(cause.reason, cause.message))
-        return snapshot, decide(snapshot)
-    return snapshot, plan
 
 
 _QUESTIONS: Final = {
@@ -161,8 +124,3 @@ def _unanswered(found: MachineEvaluation) -> str:
     if found.unanswered.error is None:
         return found.unanswered.why
     return f"{_QUESTIONS[found.plan.ask]} cannot be answered: {found.unanswered.error}"
-
-
-def _cause(status: Status) -> StatedCondition:
-    """Return the condition that says why the machine is not as wanted; absent if it is."""
-    return status.condition(ConditionType.STALLED) or status.condition(ConditionType.RECONCILING)

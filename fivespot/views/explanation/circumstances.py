@@ -1,8 +1,4 @@
-"""Gathers the times and facts for the first sentences of ``fivespot why``: where a server is, and why. Pure.
-
-``evaluated`` is a dry run of the reconciliation. ``plan.want`` is the reason why the Machine should or should not
-exist, and ``announced`` is the schedule's next transition time.
-"""
+"""Gathers the times and facts for the first sentences of ``fivespot why``: where a server is, and why. Pure."""
 
 from __future__ import annotations
 
@@ -59,9 +55,9 @@ class Circumstances:
     deleting: bool
 
 
-def circumstances(evaluated: Evaluated, name: str, state: ServerState, unknown: str) -> Circumstances:
-    """Gather the inputs of the opening sentences. ``unknown`` says why the evaluation is uncertain, if it is."""
-    snapshot, status = evaluated.snapshot, evaluated.shown
+def circumstances(evaluated: Evaluated, name: str) -> Circumstances:
+    """Gather the inputs of the opening sentences."""
+    snapshot, state = evaluated.snapshot, evaluated.state
     machine, hold, close = snapshot.machine, snapshot.own_pause, evaluated.announced
     hold_end = hold.until if hold is not None else None
     next_lending = _next_lending(evaluated) if state.blocker is None else None
@@ -72,14 +68,14 @@ def circumstances(evaluated: Evaluated, name: str, state: ServerState, unknown: 
         word=(evaluated.report if evaluated.report.unattended else state).word,
         decision=_decision(evaluated, next_lending and next_lending.at),
         overruled=not evaluated.plan.want.by_schedule,
-        hold=clean(_describe_pause(evaluated, status), _MAX_TEXT_BYTES),
-        progress=_quoting(Claim.REMARK, status.message) if unknown else _progress(evaluated),
-        unknown=clean(unknown, _MAX_TEXT_BYTES),
+        hold=clean(_describe_pause(evaluated, state.status), _MAX_TEXT_BYTES),
+        progress=_progress(evaluated),
+        unknown=clean(evaluated.unknown, _MAX_TEXT_BYTES),
         ending=None if state.stuck else evaluated.ending,
         may_go_on=evaluated.plan.verdict.active and bool(hold_end and close and close < hold_end),
         next_lending=next_lending,
         deleting=snapshot.head.deleting,
-        running=evaluated.situation.running if unknown else machine is not None and not machine.deleting,
+        running=evaluated.situation.running if evaluated.uncertain else machine is not None and not machine.deleting,
     )
 
 
@@ -138,7 +134,7 @@ def _close(evaluated: Evaluated, close: datetime) -> Fact:
     snapshot = evaluated.snapshot
     moved = isinstance(snapshot.world.resolution, Resolved) and evaluated.announced != close
     # Status has the close only of a window in which there was a Machine.
-    was_lent = evaluated.shown.has_machine or evaluated.shown.handback_close is not None
+    was_lent = evaluated.state.status.has_machine or evaluated.state.status.handback_close is not None
     usual = Claim.SCHEDULE_CLOSES if was_lent else Claim.WINDOW_TOO_SHORT
     return Fact(Claim.CLOSE_MOVED if moved else usual, close, snapshot.spec.schedule.name)
 
@@ -148,15 +144,15 @@ def _owners_wish(evaluated: Evaluated, back_until: datetime | None) -> Fact:
     if want is Want.TAKEN_BACK and (other := evaluated.status.taken_back_by):
         return Fact(Claim.KEPT_ELSEWHERE, words=other)
     booking = snapshot.booking if want is Want.BOOKED else None
-    if booking is not None and not evaluated.shown.has_machine:
+    if booking is not None and not evaluated.state.status.has_machine:
         return Fact(Claim.BOOKING_TOO_CLOSE)
-    reclaim = snapshot.reclaim if want is Want.RECLAIMED and not evaluated.shown.has_machine else None
+    reclaim = snapshot.reclaim if want is Want.RECLAIMED and not evaluated.state.status.has_machine else None
     if reclaim is not None and back_until is not None and reclaim.until == back_until and not reclaim.start:
         # The first sentence has that time.
         by, reason = reclaim.by and f" by {reclaim.by}", reclaim.reason and f": {as_typed(reclaim.reason)}"
         return _quoting(Claim.KEPT_BY_OWNER, f"reclaimed{by}{reason}")
     is_own = want is Want.RECLAIMED or (booking is not None and not booking.on)
-    message = evaluated.status.condition(ConditionType.SCHEDULED).message
+    message = evaluated.dry_run.condition(ConditionType.SCHEDULED).message
     return _quoting(Claim.KEPT_BY_OWNER if is_own else Claim.REMARK, message)
 
 
@@ -171,11 +167,11 @@ def _describe_pause(evaluated: Evaluated, status: Status) -> str:
 
 def _progress(evaluated: Evaluated) -> Fact:
     """Say what a join or a hand-back waits for."""
-    machine, plan = evaluated.snapshot.machine, evaluated.plan
-    if plan.reason == Reason.MACHINE_CREATED and machine is None:
+    machine, status = evaluated.snapshot.machine, evaluated.status
+    if status.message_reason == Reason.MACHINE_CREATED and machine is None and evaluated.steps:
         return Fact(Claim.MANAGER_IS_NEXT, words="create")
-    if machine is None or plan.stalled:
-        return _quoting(Claim.REMARK, plan.message)
+    if machine is None or status.request_fails or status.condition(ConditionType.STALLED).is_true:
+        return _quoting(Claim.REMARK, status.message)
     if machine.deleting:
         if machine.tearing_down:
             return Fact(Claim.CLEANING_UP)
@@ -183,8 +179,10 @@ def _progress(evaluated: Evaluated) -> Fact:
             return _quoting(Claim.DRAIN_WAITS if machine.draining else Claim.REMOVAL_WAITS, machine.deleting_message)
         begun = Claim.DRAINING if machine.draining else Claim.REMOVING
         return Fact(begun if machine.deleting_reason else Claim.REMOVAL_IS_NEXT)
-    if plan.want.down:
-        return Fact(Claim.MANAGER_IS_NEXT, words="delete") if plan.steps else _quoting(Claim.REMARK, plan.message)
+    if evaluated.plan.want.down:
+        return (
+            Fact(Claim.MANAGER_IS_NEXT, words="delete") if evaluated.steps else _quoting(Claim.REMARK, status.message)
+        )
     if machine.node_problem is not None and machine.node:
         return _quoting(Claim.PROBLEM, ": ".join(filter(None, ("its node is not ready", machine.node_problem.message))))
     return Fact(Claim.NODE_STARTING if machine.provider_id and not machine.misses_infrastructure else Claim.SETTING_UP)

@@ -1,8 +1,6 @@
 """Lists what happens next to a machine, such as "the drain begins", for ``fivespot why`` and ``reclaim``. Pure.
 
-``evaluated`` is a dry run of the reconciliation. There, ``plan.want`` is the reason why the Machine should or should
-not exist, ``announced`` is the schedule's next transition time, and ``remembered`` means that the plan waits because of
-a reported refusal or limit. A reclaim takes the server back for a time, and a booking is a future reclaim.
+A reclaim takes the server back for a time, and a booking is a future reclaim.
 """
 
 from __future__ import annotations
@@ -10,6 +8,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 from dataclasses import replace
 from datetime import datetime
+from typing import Final
 
 from fivespot.api import ConditionType, Reason
 from fivespot.contract import Resolved, Unresolved
@@ -25,6 +24,13 @@ from fivespot.views.explanation.judge import Evaluated
 from fivespot.views.facts import Claim, Fact
 from fivespot.views.server import Word
 from fivespot.views.times import is_sure_to_lend
+
+_LIMITS: Final = (
+    Reason.ACTIVATION_RATE_LIMITED,
+    Reason.NAMESPACE_LIMIT_REACHED,
+    Reason.ADMISSION_POLICY_MISSING,
+    Reason.WAITING_FOR_RESTORE,
+)
 
 
 def coming(evaluated: Evaluated, facts: Circumstances) -> list[Fact]:
@@ -61,7 +67,7 @@ def _grace_events(facts: Circumstances) -> Iterator[Fact]:
 
 def _timer_events(evaluated: Evaluated) -> Iterator[Fact]:
     snapshot, plan = evaluated.snapshot, evaluated.plan
-    if snapshot.creation_delay is not None:
+    if evaluated.status.message_reason in _LIMITS:
         yield Fact(Claim.REMARK, words="it is lent as soon as the administrator's limits allow it")
     elif plan.reason == "ReplacementDelayed" and plan.wake is not None:
         yield Fact(Claim.REMARK, plan.wake, f"replacement {plan.replaced.count} is created", minor=True)
@@ -154,7 +160,7 @@ def _deadline_events(evaluated: Evaluated, facts: Circumstances) -> Iterator[Fac
 def _after_an_extension(evaluated: Evaluated) -> Iterator[Fact]:
     """B11.5: if a window is extended after the drain began, the machine comes back at the window's original end."""
     snapshot = evaluated.snapshot
-    close = evaluated.shown.handback_close
+    close = evaluated.state.status.handback_close
     if evaluated.plan.want is not Want.HANDING_BACK or close is None or snapshot.deadline.schedule_silent:
         return
     returns = any(lending.start == close and not lending.too_short for lending in evaluated.forecast.lendings)
@@ -173,7 +179,9 @@ def _booking_events(evaluated: Evaluated) -> Iterator[Fact]:
     for start, until, fact in bookings:
         if start is None or start <= snapshot.now:
             continue
-        is_cause = evaluated.plan.want is Want.BOOKED and start == snapshot.booked and evaluated.shown.has_machine
+        is_cause = (
+            evaluated.plan.want is Want.BOOKED and start == snapshot.booked and evaluated.state.status.has_machine
+        )
         yield fact._replace(at=start, minor=is_cause)
         if (end := until and evaluated.forecast.released(until)) not in ends:
             ends.add(end)

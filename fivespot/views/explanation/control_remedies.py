@@ -1,8 +1,6 @@
 """Remedies that end a kill switch, a reclaim, a booking, a hold, a pause or the administrator's stop.
 
 A reclaim takes a server back for a time, a booking is a future reclaim, and a hold pauses one ScheduledMachine.
-``evaluated`` is a dry run of the reconciliation: ``plan.want`` is the reason why the Machine should or should not
-exist, and ``reported`` is the status that the controller last wrote.
 """
 
 from __future__ import annotations
@@ -35,7 +33,12 @@ def control_remedies(evaluated: Evaluated, user: str) -> Iterator[Remedy]:
 
 def _for_short_reclaim(evaluated: Evaluated) -> Iterator[Remedy]:
     reclaim, ending = evaluated.snapshot.reclaim, evaluated.ending
-    if reclaim is None or reclaim.until is None or not evaluated.shown.has_machine or evaluated.shown.vacated:
+    if (
+        reclaim is None
+        or reclaim.until is None
+        or not evaluated.state.status.has_machine
+        or evaluated.state.status.vacated
+    ):
         return
     goes_anyway = evaluated.forecast.decision_at(reclaim.until).want not in (Want.ACTIVE, Want.HANDING_BACK)
     if goes_anyway or (ending and ending.back + SLACK < reclaim.until):

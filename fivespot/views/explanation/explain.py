@@ -1,9 +1,5 @@
 """Builds the explanation of a ScheduledMachine that ``fivespot why`` and the web UI show.
 
-The input, ``evaluated``, is a dry run of the reconciliation. Its ``status`` is what the controller would write now.
-``reported`` is what it last wrote, and ``snapshot.stored`` is the controller's parsed form of that. ``plan.want`` is
-the reason why the Machine should or should not exist.
-
 Nothing is decided here, and of an embedded spec only the address is shown.
 """
 
@@ -17,18 +13,16 @@ from typing import Final
 
 from fivespot.api import ConditionType, Reason
 from fivespot.contract import PROVIDER_UNREADABLE, Unreadable, Unresolved, clean
-from fivespot.contract.late import NOT_READY_IN_TIME
 from fivespot.contract.reclaim import Reclaim
-from fivespot.controllers.scheduledmachine import Snapshot, describe_step
+from fivespot.controllers.scheduledmachine import describe_step
 from fivespot.lending.cluster_api import Known
 from fivespot.lending.controls import CAUSES, Want
-from fivespot.lending.health import REPORT_TIMEOUT, Health, State, health_of
+from fivespot.lending.health import REPORT_TIMEOUT, Health
 from fivespot.lending.owners import owners_of
 from fivespot.lending.problems import WORKLOAD_CONDITIONS, Code
-from fivespot.lending.servers import server_of
 from fivespot.lending.status import Status, mapping_at, read_instant
 from fivespot.runtime.objects import rfc3339
-from fivespot.views.blockers import NO_MANAGER, NOTHING_KNOWN
+from fivespot.views.blockers import NOTHING_KNOWN
 from fivespot.views.explanation.circumstances import Circumstances, circumstances
 from fivespot.views.explanation.coming import coming
 from fivespot.views.explanation.judge import Evaluated
@@ -38,9 +32,8 @@ from fivespot.views.explanation.remedies import remedies
 from fivespot.views.explanation.verdict import Remedy, Settled, followable
 from fivespot.views.facts import Fact
 from fivespot.views.schedule_warnings import warnings_for_machines
-from fivespot.views.shown_problems import server_to_check, with_changed_host_id
 from fivespot.views.summaries import summarize_machine
-from fivespot.views.wording import SIBLING, address_of, verdict_word, whose
+from fivespot.views.wording import SIBLING, verdict_word, whose
 
 _TEXT: Final = 2048
 """Bytes of the longest text that is shown; a status message may have half of it."""
@@ -149,48 +142,41 @@ def explain(evaluated: Evaluated, user: str = "") -> Explanation:
 
     :param user: who will run the remedies. Without a name, they are written so that they work for any operator.
     """
-    snapshot = evaluated.snapshot
-    plan = evaluated.plan
-    ready = _statement(evaluated.status, ConditionType.READY)
+    snapshot, state, status = evaluated.snapshot, evaluated.state, evaluated.status
+    health, is_known = state.health, not evaluated.unknown
     decision = _desired_state(evaluated)
     schedule = _schedule(evaluated)
-    health = _present_health(evaluated)
-    settled = _settled(evaluated, health)
-    owned = _owners_and_address(evaluated, health)
-    phase, reason, message = _state(evaluated, ready)
+    owned = whose(owners_of(mapping_at(evaluated.body, "spec")), state.address) if health.first_problem else ""
     late = _late_condition(evaluated, health)
     name = f"{snapshot.head.namespace}/{snapshot.head.name}"
-    unknown = (message or _schedule_read_error(snapshot)) if evaluated.uncertain else ""
-    state = replace(evaluated.report, status=evaluated.shown, health=health)
-    facts = circumstances(evaluated, f"{name} ({owned})" if owned else name, state, unknown)
-    advice = followable(remedies(evaluated, state, user), snapshot.head)
-    machine = snapshot.machine
+    facts = circumstances(evaluated, f"{name} ({owned})" if owned else name)
+    advice = followable(remedies(evaluated, user), snapshot.head)
     return Explanation(
         machine=name,
-        settled=settled,
+        settled=_settled(evaluated, health),
         health=health,
         circumstances=facts,
-        up=None if evaluated.needs_unreadable_schedule else not plan.want.down,
+        up=None if not is_known and schedule.resolved is None else not evaluated.plan.want.down,
         decided_by=decision.reason,
         because=decision.message,
         since=decision.since,
         precedence=tuple(_precedence(evaluated, schedule)),
         schedule=schedule,
-        phase=phase,
-        reason=reason,
-        message=clean(message, _TEXT),
-        node=clean(machine.node, _TEXT) if machine is not None else "",
-        due=tuple(describe_step(snapshot, step) for step in plan.steps),
+        phase=status.phase if is_known else "",
+        reason=status.reason if is_known else "",
+        message=status.message if is_known else clean(evaluated.unknown, _TEXT),
+        node=status.node,
+        due=tuple(describe_step(snapshot, step) for step in evaluated.steps),
         next=tuple(coming(evaluated, facts)),
-        reported=_differing_report(evaluated, ready, settled),
-        also=tuple(_other_conditions(evaluated.status, health, late)),
+        reported=_differing_report(evaluated),
+        also=tuple(_other_conditions(status, health, late)),
         remedies=tuple(replace(each, problem=clean(each.problem, _TEXT)) for each in advice),
         unread=evaluated.unread,
         at=snapshot.now,
         late=late,
         reclaim=snapshot.reclaim,
-        drain_start=evaluated.status.handback_start,
-        gone_by=evaluated.status.handback_deadline,
+        drain_start=status.handback_start,
+        gone_by=status.handback_deadline,
         kept_by_sibling=_sibling_should_have_left(evaluated),
         whose=owned,
         schedule_warnings=(*_fault_below(evaluated, health), *_schedule_warnings(evaluated)),
@@ -200,7 +186,7 @@ def explain(evaluated: Evaluated, user: str = "") -> Explanation:
 def _desired_state(evaluated: Evaluated) -> Statement:
     """Return why the Machine should exist or not, and since when. A deletion is named even if it is outranked."""
     snapshot = evaluated.snapshot
-    scheduled = _statement(evaluated.status, ConditionType.SCHEDULED)
+    scheduled = _statement(evaluated.dry_run, ConditionType.SCHEDULED)
     if snapshot.head.deleting:
         since = read_instant(snapshot.head.deletion_timestamp)
         return replace(scheduled, reason="Deletion", message=CAUSES[Want.DELETED].message, since=since)
@@ -218,48 +204,9 @@ def _sibling_should_have_left(evaluated: Evaluated) -> bool:
     return holder.late_back or not holder.wanted
 
 
-def _present_health(evaluated: Evaluated) -> Health:
-    """Return the health from the dry run, or from the stored status if that is the one to go by."""
-    if evaluated.shown is evaluated.reported:
-        return evaluated.report.health
-    health = evaluated.around.with_handback(_merged_health(evaluated))
-    return with_changed_host_id(health, evaluated.status.unconfirmed, server_of(mapping_at(evaluated.body, "spec")))
-
-
-def _merged_health(evaluated: Evaluated) -> Health:
-    """Return the health from the dry run, plus what blocks it and the problems that only the controller can detect."""
-    head = evaluated.snapshot.head
-    fresh, reported = health_of(evaluated.status, head.generation), evaluated.report.health
-    # Whether a start is late depends on the manager's default timeout.
-    by_code = {each.code: each for each in fresh.problems if each.reason != NOT_READY_IN_TIME}
-    sees_less = reported.current and any(each.hides_cluster_api for each in evaluated.unread)
-    for each in reported.problems:
-        # The controller has other rights than this user.
-        read_failed = each.code is Code.UNREADABLE or each.reason == PROVIDER_UNREADABLE
-        is_free_now = reported.late_back and fresh.vacated is not None
-        still_late = each.code is Code.LATE and (fresh.late or not fresh.settled) and not is_free_now
-        still_fails = each.reason == Reason.PROVISIONING_STALLED and fresh.state is State.GRACE
-        is_unseen = sees_less and each.code in (Code.FAILED, Code.NOT_LAUNCHABLE)
-        needs_report = each.code in (Code.AT_RISK, Code.OUT_OF_DATE, Code.BLOCKED) or (
-            each.of_request and reported.current
-        )
-        if read_failed or is_unseen or still_late or still_fails or needs_report:
-            by_code[each.code] = each
-    if evaluated.report.unattended:
-        by_code.setdefault(Code.OUT_OF_DATE, NO_MANAGER)
-    if Code.LATE in by_code:
-        by_code.pop(Code.AT_RISK, None)
-    return fresh._replace(
-        state=State.UNKNOWN if Code.UNREADABLE in by_code else fresh.state,
-        problems=tuple(by_code[code] for code in Code if code in by_code),
-        settled=fresh.settled and not head.deleting,
-        awaited=reported.awaited,
-    )
-
-
 def _settled(evaluated: Evaluated, health: Health) -> Settled:
     """Say whether the machine is in the desired state."""
-    if evaluated.uncertain:
+    if evaluated.unknown:
         return Settled.CANNOT_TELL
     settled = Settled.of(health)
     if settled is Settled.AS_WANTED and _sibling_should_have_left(evaluated):
@@ -267,31 +214,10 @@ def _settled(evaluated: Evaluated, health: Health) -> Settled:
     return settled
 
 
-def _owners_and_address(evaluated: Evaluated, health: Health) -> str:
-    """Name the owners and the address of a server that has a problem."""
-    if health.first_problem is None:
-        return ""
-    spec = mapping_at(evaluated.body, "spec")
-    return whose(owners_of(spec), address_of(server_to_check(evaluated.reported, health, server_of(spec))))
-
-
-def _state(evaluated: Evaluated, ready: Statement) -> tuple[str, str, str]:
-    """Return the phase, reason and message that the controller would report, or only why they are unknown."""
-    plan = evaluated.plan
-    if plan.quiet or evaluated.unanswered:
-        return "", "", evaluated.unanswered or _schedule_read_error(evaluated.snapshot) or plan.why_waiting
-    return plan.phase.value, ready.reason, plan.message
-
-
 def _late_condition(evaluated: Evaluated, health: Health) -> Statement | None:
     """Return the stored condition, unless the machine has since reached its desired state."""
     late = _statement(evaluated.reported, ConditionType.LATE)
     return late if late.status == "False" or (late.status == "True" and health.late) else None
-
-
-def _schedule_read_error(snapshot: Snapshot) -> str:
-    resolution = snapshot.world.resolution
-    return resolution.why if isinstance(resolution, Unreadable) else ""
 
 
 # Parts ----------------------------------------------------------------------------------------------------------------
@@ -345,7 +271,7 @@ def _shown_controls(evaluated: Evaluated) -> dict[Want, tuple[str, str]]:
     if want is Want.HANDING_BACK:
         shown[want] = "spec.handback", "no more time before the close"
     if not want.by_schedule and want is not Want.DELETED:
-        shown.setdefault(want, (CAUSES[want].plain_name, evaluated.status.condition(ConditionType.SCHEDULED).message))
+        shown.setdefault(want, (CAUSES[want].plain_name, evaluated.dry_run.condition(ConditionType.SCHEDULED).message))
     return shown
 
 
@@ -359,21 +285,17 @@ def _schedule_state(evaluated: Evaluated, schedule: ScheduleFacts) -> str:
     return "no verdict, and never was one: not active"
 
 
-def _differing_report(evaluated: Evaluated, ready: Statement, settled: Settled) -> Statement | None:
-    """Return the controller's last report if it differs from its present evaluation, or if that is unknown."""
-    snapshot, stored = evaluated.snapshot, evaluated.reported
-    if not snapshot.stored.phase:
+def _differing_report(evaluated: Evaluated) -> Statement | None:
+    """Return the controller's last report if it differs from the dry run that is shown, or if nothing is known."""
+    stored, status = evaluated.reported, evaluated.status
+    if not stored.phase:
         return Statement("", "", "", "no controller has reported on it yet")
-    before = _statement(stored, ConditionType.READY)
-    same = snapshot.stored.phase == evaluated.plan.phase.value and (before.status, before.reason) == (
-        ready.status,
-        ready.reason,
-    )
-    if same and settled is not Settled.CANNOT_TELL:
+    before, ready = stored.condition(ConditionType.READY), status.condition(ConditionType.READY)
+    is_same = (stored.phase, before.status, before.reason) == (status.phase, ready.status, ready.reason)
+    if is_same and not evaluated.unknown:
         return None
-    return Statement(
-        clean(snapshot.stored.phase, 64), before.status, before.reason, stored.message or before.message, before.since
-    )
+    message = stored.message or before.message
+    return Statement(clean(stored.phase, 64), before.status, before.reason, message, before.since)
 
 
 def _fault_below(evaluated: Evaluated, health: Health) -> Iterator[Statement]:

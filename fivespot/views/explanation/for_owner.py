@@ -1,7 +1,4 @@
-"""Explains a machine to somebody who may not read Machines and Clusters, such as a server's owner. Pure.
-
-The controller's decision cannot be repeated then. Its report is shown instead.
-"""
+"""Chooses the remedies that somebody can follow who has only the role of a server's owner. Pure."""
 
 from __future__ import annotations
 
@@ -19,36 +16,14 @@ from fivespot.views.summaries import LendingSummary
 
 
 def is_denied(explanation: Explanation) -> bool:
-    """Whether an explanation is inconclusive because its user may not read some of Cluster API's objects."""
-    return explanation.settled is Settled.CANNOT_TELL and any(each.hides_cluster_api for each in explanation.unread)
+    """Whether an explanation rests on the report alone, because its user may not read Cluster API's objects."""
+    is_known = explanation.settled is not Settled.CANNOT_TELL
+    return is_known and any(each.hides_cluster_api for each in explanation.unread)
 
 
-def by_report(explanation: Explanation, machine: LendingSummary, owner: Identity | None) -> Explanation:
-    """Fill in an inconclusive explanation from the stored status, unless a new status is about to be written.
-
-    :param owner: the user, if they have only the owner's role. They get only advice that an owner can follow.
-    """
-    health, status = explanation.health, machine.status
-    if not health.current and explanation.circumstances.state.blocker is None:
-        return explanation
-    # A missing right matters only where the report leaves a problem unexplained, so it comes last.
-    rights = [each for each in explanation.remedies if each.code == "CheckOwnRight"]
-    others = [each for each in explanation.remedies if each not in rights]
-    remedies = [*others, *rights] if health.first_problem else others
-    return replace(
-        explanation,
-        settled=Settled.NOT_AS_WANTED if explanation.kept_by_sibling else Settled.of(health),
-        circumstances=replace(explanation.circumstances, unknown=""),
-        phase=status.phase,
-        reason=status.reason,
-        message=status.message,
-        node=status.node,
-        drain_start=status.handback_start,
-        gone_by=status.handback_deadline,
-        reported=None,
-        remedies=tuple(remedies if owner is None else _owners_remedies(explanation, machine, owner)),
-        unread=explanation.unread if owner is None else (),
-    )
+def for_owner(explanation: Explanation, machine: LendingSummary, owner: Identity) -> Explanation:
+    """Return an explanation without the advice and the missing rights that concern only operators."""
+    return replace(explanation, remedies=tuple(_owners_remedies(explanation, machine, owner)), unread=())
 
 
 def owner_may_end(reclaim: Reclaim, owners: Owners, user: Identity) -> bool:
@@ -64,8 +39,7 @@ def ask_operator_to_end(reclaim: Reclaim, machine: Key) -> Remedy:
 
 
 def _owners_remedies(explanation: Explanation, machine: LendingSummary, user: Identity) -> Iterator[Remedy]:
-    known = replace(explanation, circumstances=replace(explanation.circumstances, unknown=""))
-    if (problem := known.opening.problem or explanation.health.problem(Code.HELD)) is not None:
+    if (problem := explanation.opening.problem or explanation.health.problem(Code.HELD)) is not None:
         advice = "tell the people who run the cluster, and ask them to run"
         yield Remedy("AskOperator", advice, f"fivespot why {machine.key}", solves=(problem.code,))
     usable = {"ExplainMachine", "ListBookings", "TakeBack", "LongerReclaim"}

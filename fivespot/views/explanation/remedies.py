@@ -1,13 +1,4 @@
-"""Suggests what to do about a ScheduledMachine in ``fivespot why``. Each remedy is a piece of advice and a command.
-
-The input, ``evaluated``, is a dry run of the controller's reconciliation:
-
-* ``snapshot`` has the objects that it read. ``snapshot.stored`` is the controller's parsed form of the stored status.
-* ``plan`` is what the controller would do. ``plan.want`` is the reason why the Machine should or should not exist.
-* ``status`` is the status that it would write now, and ``reported`` is the status that it last wrote.
-* ``remembered`` is true if the plan waits because of a refused request or a limit that the controller has reported.
-* ``holder`` is another ScheduledMachine whose Machine is on the same server.
-"""
+"""Suggests what to do about a ScheduledMachine in ``fivespot why``. Each remedy is a piece of advice and a command."""
 
 from __future__ import annotations
 
@@ -41,7 +32,7 @@ from fivespot.views.explanation.judge import Evaluated
 from fivespot.views.explanation.live import Unread
 from fivespot.views.explanation.schedule_remedies import remedy_below
 from fivespot.views.explanation.verdict import CLUSTERS, MACHINES, Remedy, edit_spec, solving
-from fivespot.views.server import ServerState, Word
+from fivespot.views.server import Word
 from fivespot.views.shown_problems import changed_host_id
 from fivespot.views.wording import server_of_handback
 
@@ -59,19 +50,21 @@ _FAULTS_OF_SPEC: Final = (
 )
 
 
-def remedies(evaluated: Evaluated, state: ServerState, user: str = "") -> Iterator[Remedy]:
+def remedies(evaluated: Evaluated, user: str = "") -> Iterator[Remedy]:
     """Yield the remedies that apply, the most important first. Of the objects, commands contain only names."""
+    state = evaluated.state
     health, blocker = state.health, state.blocker
-    yield from _for_denied_reads(evaluated)
+    if evaluated.unknown:
+        yield from _for_denied_reads(evaluated)
     # Nothing else helps while something blocks the machine.
-    yield from solving(blocker_remedies(evaluated, state), *Code)
+    yield from solving(blocker_remedies(evaluated), *Code)
     if (handback := evaluated.around.handback) is not None and handback.problem in health.problems:
         advice, command = "see how to check its server", f"fivespot why {handback.reported_by}"
         yield Remedy("ExplainMachine", advice, command, solves=(Code.NOT_CONFIRMED,))
     if evaluated.holder is not None:
         advice = f"to see when the server comes back, ask about {evaluated.holder.key.name}"
         yield Remedy("ExplainMachine", advice, f"fivespot why {evaluated.holder.key}", optional=True)
-    elif evaluated.shown.message_reason == Reason.WAITING_FOR_SERVER:
+    elif evaluated.state.status.message_reason == Reason.WAITING_FOR_SERVER:
         advice = "wait; to see whether the machine that has its server gives it up"
         yield Remedy("ExplainMachine", advice, f"fivespot why --all -n {evaluated.snapshot.head.namespace}")
     yield from solving(_for_failed_join(evaluated), Code.START_MISSED, Code.FAILED)
@@ -81,12 +74,15 @@ def remedies(evaluated: Evaluated, state: ServerState, user: str = "") -> Iterat
         yield from solving(_for_failing_schedule(evaluated), Code.NO_VERDICT, Code.AT_RISK, Code.OUT_OF_DATE)
     yield from solving(_for_failed_creation(evaluated), Code.FAILED, Code.NOT_LAUNCHABLE)
     if blocker not in (Blocker.MANAGER, Blocker.CLUSTER_API, Blocker.API_SERVER):
-        yield from solving(_for_stalled_provider(evaluated, state), Code.FAILED, Code.LATE)
+        yield from solving(_for_stalled_provider(evaluated), Code.FAILED, Code.LATE)
         yield from solving((*_for_slow_machine(evaluated), *_for_late_machine(evaluated)), Code.LATE)
     yield from solving(_for_unlaunchable_machine(evaluated), Code.NOT_LAUNCHABLE, Code.UNKNOWN_FIELDS, Code.FAILED)
     yield from solving(_for_missed_start(evaluated), Code.START_MISSED)
     if blocker not in (Blocker.MANAGER, Blocker.API_SERVER):
         yield from _for_inactive_controller(evaluated)
+    if health.first_problem is not None and not evaluated.unknown:
+        # A missing right matters only where the report leaves a problem unexplained.
+        yield from _for_denied_reads(evaluated)
 
 
 def right_to_read(unread: Unread) -> str:
@@ -161,7 +157,7 @@ def _for_failing_schedule(evaluated: Evaluated) -> Iterator[Remedy]:
         else:
             yield Remedy("DescribeSchedule", "repair the schedule; to see its conditions and events", show)
         return
-    if evaluated.surroundings.stale_schedule is not None:
+    if evaluated.around.stale_schedule is not None:
         yield from see_manager
         yield Remedy("DescribeSchedule", "see whether the schedule's controller runs and reports", show)
 
@@ -169,7 +165,7 @@ def _for_failing_schedule(evaluated: Evaluated) -> Iterator[Remedy]:
 def _for_failed_creation(evaluated: Evaluated) -> Iterator[Remedy]:
     """Yield the remedies for Cluster, templates, foreign objects and refusals."""
     snapshot, plan, world = evaluated.snapshot, evaluated.plan, evaluated.snapshot.world
-    namespace = snapshot.head.namespace
+    namespace, status = snapshot.head.namespace, evaluated.status
     if world.capi.installed is Known.NO and plan.want is Want.ACTIVE:
         yield Remedy("InstallClusterAPI", "install Cluster API", "clusterctl init")
     if world.cluster.exists is Known.NO and world.capi.version and not snapshot.head.deleting:
@@ -178,12 +174,12 @@ def _for_failed_creation(evaluated: Evaluated) -> Iterator[Remedy]:
             f"create Cluster {snapshot.spec.cluster}, or name one of the existing Clusters",
             f"kubectl -n {namespace} get {CLUSTERS}",
         )
-    if plan.reason == Reason.REFERENCES_INVALID:
+    if status.message_reason == Reason.REFERENCES_INVALID:
         yield edit_spec("EditSpec", "correct its spec", snapshot.head)
-    if plan.phase is Phase.ERROR and plan.want is Want.ACTIVE:
+    if status.phase == Phase.ERROR and plan.want is Want.ACTIVE:
         yield from _name_conflicts_and_unusable_kinds(evaluated)
-    if evaluated.remembered and plan.phase is Phase.ERROR and not evaluated.report.health.request_fails:
-        yield from refusal_remedies(evaluated, plan.reason)
+    if status.phase == Phase.ERROR and not status.request_fails:
+        yield from refusal_remedies(evaluated, status.message_reason)
 
 
 def _for_slow_machine(evaluated: Evaluated) -> Iterator[Remedy]:
@@ -205,7 +201,7 @@ def _for_slow_machine(evaluated: Evaluated) -> Iterator[Remedy]:
         yield Remedy("DescribeMachine", advice, f"kubectl -n {namespace} describe {MACHINES} {name}")
 
 
-def _for_stalled_provider(evaluated: Evaluated, state: ServerState) -> Iterator[Remedy]:
+def _for_stalled_provider(evaluated: Evaluated) -> Iterator[Remedy]:
     """Yield remedies for the bootstrap or infrastructure object on which provisioning or deletion is stuck."""
     plan = evaluated.plan
     head = evaluated.snapshot.head
@@ -214,7 +210,7 @@ def _for_stalled_provider(evaluated: Evaluated, state: ServerState) -> Iterator[
         return
     describe = f"kubectl -n {head.namespace} describe {child.resource.qualified} {head.name}"
     repairs = {repair.command: repair.advice for repair in plan.repairs}
-    if plan.reason == Reason.DELETION_STALLED and state.place is Word.UNREACHABLE:
+    if plan.reason == Reason.DELETION_STALLED and evaluated.state.place is Word.UNREACHABLE:
         # Nothing is wrong with the provider's object.
         repairs.pop(f"kubectl -n {head.namespace} edit {child.resource.qualified} {head.name}", None)
     repairs.setdefault(describe, f"see what the provider of {child} reports")
@@ -296,7 +292,7 @@ def _for_unlaunchable_machine(evaluated: Evaluated) -> Iterator[Remedy]:
             "find out what its Cluster lacks",
             f"fivespot doctor -n {head.namespace} --check clusters",
         )
-    elif evaluated.plan.phase is not Phase.ERROR:
+    elif evaluated.status.phase != Phase.ERROR:
         yield from _name_conflicts_and_unusable_kinds(evaluated)
         yield from refusal_remedies(evaluated, launch.reason)
 
@@ -347,8 +343,7 @@ def _for_inactive_controller(evaluated: Evaluated) -> Iterator[Remedy]:
             f"kubectl auth can-i list {resource} -n {snapshot.head.namespace} --as={SERVICE_ACCOUNT}",
             solves=(Code.NO_VERDICT, Code.AT_RISK),
         )
-    waits = bool(evaluated.plan.steps) and not evaluated.remembered
-    if not stored.phase or waits:
+    if not stored.phase or evaluated.steps:
         advice = "if the manager does not act within seconds, see whether it runs"
         yield Remedy("CheckManager", advice, SEE_MANAGER, optional=True)
 

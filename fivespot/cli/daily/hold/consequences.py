@@ -27,7 +27,6 @@ from fivespot.runtime import Clock, FivespotError, Key, Object
 from fivespot.runtime.objects import rfc3339
 from fivespot.views.blockers import Blocker
 from fivespot.views.explanation.explain import Explanation, explain
-from fivespot.views.explanation.for_owner import by_report, is_denied
 from fivespot.views.explanation.judge import Evaluated, judge_object, with_surroundings
 from fivespot.views.explanation.live import LiveInputs, SharedReads
 from fivespot.views.explanation.verdict import Settled
@@ -129,8 +128,6 @@ class _Preview:
         evaluated = await judge_object(client, self.clock, obj, inputs, capi_version=None, answers=Answers())
         evaluated = await with_surroundings(evaluated, obj, self.lendings)
         explanation = explain(evaluated)
-        if is_denied(explanation):
-            explanation = by_report(explanation, summarize_machine(obj), None)
         if explanation.settled is Settled.CANNOT_TELL:
             return None
         place, events = explanation.opening.place, explanation.next
@@ -234,7 +231,7 @@ def _blocked(explanation: Explanation, booking: Reclaim | None) -> str:
 
 
 def _caveat(evaluated: Evaluated, booking: Reclaim | None) -> str:
-    snapshot, status = evaluated.snapshot, evaluated.shown
+    snapshot, status = evaluated.snapshot, evaluated.state.status
     if booking is not None:
         # The status is about the first booking only.
         return booking_caveat(status) if snapshot.booked == booking.start else ""

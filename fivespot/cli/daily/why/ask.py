@@ -20,7 +20,7 @@ from fivespot.runtime import METADATA, Cache, FivespotError, Object, Selector
 from fivespot.runtime.client.identity import identity
 from fivespot.runtime.clock import system_random
 from fivespot.views.explanation.explain import Explanation, explain
-from fivespot.views.explanation.for_owner import by_report, is_denied
+from fivespot.views.explanation.for_owner import for_owner, is_denied
 from fivespot.views.explanation.judge import judge, with_surroundings
 from fivespot.views.explanation.live import SharedReads
 from fivespot.views.explanation.reported import ReportedExplanation, explain_reported
@@ -145,12 +145,12 @@ async def _user_name(session: Session) -> str:
 
 
 async def _within_rights(session: Session, answers: list[tuple[Object, Explanation]]) -> list[Answer]:
-    """Complete the explanations that are inconclusive because the user may not read Cluster API's objects."""
+    """Give a user who has only the owner's role the advice that an owner can follow."""
     confined = await owner_only_in(session.client, {obj.key.namespace for obj, answer in answers if is_denied(answer)})
     user = await identity(session.client) if confined else None
     return [
-        by_report(answer, summarize_machine(obj), user if obj.key.namespace in confined else None)
-        if is_denied(answer)
+        for_owner(answer, summarize_machine(obj), user)
+        if user is not None and obj.key.namespace in confined and is_denied(answer)
         else answer
         for obj, answer in answers
     ]
