@@ -33,6 +33,7 @@ from .controls import ControlDecision
 from .former_names import booked_servers, is_leaving
 from .host_status import HostStatus, UnconfirmedHandback
 from .inputs import OwnControls, Switches, evaluate_controls, read_own_controls, read_switches, with_host
+from .kinds import MACHINES, ScheduleId
 from .servers import Server, acknowledges_shared_address, read_server, server_of, with_addresses
 from .status import Status, mapping_at
 
@@ -62,6 +63,8 @@ class ServerBinding(msgspec.Struct, frozen=True, kw_only=True):
     key: Key
     server: Server | None = None
     """The server in its spec."""
+    schedule: ScheduleId | None = None
+    """The schedule by which it lends that server; None if it is disabled or leaving, or if the reader does not care."""
     shares_address: bool = False
     """Its label says that other servers have its address and port on purpose."""
     machine_server: Server | None = None
@@ -111,23 +114,26 @@ def binding_of(obj: Object) -> ServerBinding:
 
 def read_binding(head: Head, body: Mapping[str, Any]) -> ServerBinding:
     """Do as :func:`binding_of`, for a caller that has decoded the object."""
-    spec = mapping_at(body, "spec")
-    return binding_from(head, server_of(spec), Switches(**read_switches(spec)), Status(body.get("status")))
+    spec, schedule = mapping_at(body, "spec"), MACHINES.schedule_of(head.namespace, body)
+    return binding_from(head, server_of(spec), Switches(**read_switches(spec)), Status(body.get("status")), schedule)
 
 
-def binding_from(head: Head, server: Server | None, switches: Switches, status: Status) -> ServerBinding:
+def binding_from(
+    head: Head, server: Server | None, switches: Switches, status: Status, schedule: ScheduleId | None = None
+) -> ServerBinding:
     """Do as :func:`binding_of`, for a caller that does not decode the embedded specs."""
-    host = status.host
+    host, leaving = status.host, is_leaving(head)
     return ServerBinding(
         key=Key(head.namespace, head.name),
         server=server,
+        schedule=schedule if switches.enabled and not leaving else None,
         shares_address=acknowledges_shared_address(head.labels),
         server_at_reclaim=read_server(status.raw.get("stoppedOn")),
         booked_servers=booked_servers(head.annotations),
         own=read_own_controls(switches, head.annotations),
         kept_by_owner=host if host is not None and host.kept_by_owner else None,
         legacy_block_reason=status.decided_by if status.blocks_only_itself else "",
-        leaving=is_leaving(head),
+        leaving=leaving,
         former_names=status.former_names,
         unconfirmed=status.unconfirmed,
     )
@@ -193,6 +199,11 @@ class ServerView:
         """A sibling whose Machine is on the server."""
         found = self._find(Role.ON, self._with_addresses)
         return next((binding for binding, server in found if server.same_as(binding.machine_server)), None)
+
+    def other_lenders(self) -> Iterator[ServerBinding]:
+        """Yield the enabled siblings of an enabled ScheduledMachine. One with its schedule too is a *duplicate*."""
+        found = self._find(Role.ON, self._servers) if self._binding.schedule else ()
+        return (binding for binding, server in found if binding.schedule and server.same_as(binding.server))
 
     def unconfirmed_handbacks(self) -> Iterator[ReportedHandback]:
         """Yield each unconfirmed hand-back of the server, first those that this ScheduledMachine reports."""

@@ -66,7 +66,7 @@ class MachineForecasts:
         self._stale_groups: OrderedDict[_Group, None] = OrderedDict()
         self._revision = 0
         self._bindings: dict[str, ServerBinding] = {}
-        self._servers = Servers(most=_MAX_BINDINGS)
+        self.servers = Servers(most=_MAX_BINDINGS)
         self._blocking = Servers(most=_MAX_BINDINGS)
         """Only the bindings with a reclaim, booking, kill switch or take-back, so that others cannot crowd them out."""
         self._bindings_changed = False
@@ -76,7 +76,7 @@ class MachineForecasts:
         if binding is not None and binding != self._bindings.get(row.id):
             self._forget_binding(row.id)
             self._bindings[row.id] = binding
-            self._servers.put(binding)
+            self.servers.put(binding)
             if binding.has_claim(self._clock.now()):
                 self._blocking.put(binding)
             self._bindings_changed = True
@@ -90,9 +90,7 @@ class MachineForecasts:
     def siblings_of(self, row_id: str) -> list[str]:
         """Return the ids of the other machines that name the server of a machine."""
         binding = self._bindings.get(row_id)
-        return (
-            [] if binding is None else [lending_id(MACHINES, each.key) for each in self._servers.of(binding).siblings]
-        )
+        return [] if binding is None else [lending_id(MACHINES, each.key) for each in self.servers.of(binding).siblings]
 
     async def refresh(self) -> None:
         """Compute the forecasts that are missing or out of date, as far as the budget of one update allows."""
@@ -166,7 +164,7 @@ class MachineForecasts:
     def _waits_for_sibling(self, row: MachineRow, situation: Situation) -> bool:
         """Whether a machine is wanted and has no Machine, so that its lending depends on the end of a sibling's."""
         binding = self._bindings.get(row.id) if row.wanted and not row.paused and not situation.running else None
-        return binding is not None and bool(self._servers.of(binding).siblings)
+        return binding is not None and bool(self.servers.of(binding).siblings)
 
     def _leave_group(self, row_id: str) -> None:
         group = self._group_of.pop(row_id, None)
@@ -186,13 +184,13 @@ class MachineForecasts:
     def _with_sibling_fields(self, row: MachineRow) -> MachineRow:
         if (binding := self._bindings.get(row.id)) is None:
             return row
-        server = self._servers.of(binding)
+        server = self.servers.of(binding)
         siblings = tuple(self.siblings_of(row.id))
         return replace(row, siblings=siblings, unconfirmed=any(server.unconfirmed_handbacks()))
 
     def _forget_binding(self, row_id: str) -> None:
         if (binding := self._bindings.pop(row_id, None)) is not None:
-            self._servers.remove(binding.key)
+            self.servers.remove(binding.key)
             self._blocking.remove(binding.key)
             self._bindings_changed = True
 

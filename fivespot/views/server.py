@@ -34,6 +34,7 @@ from fivespot.views.blockers import (
     not_joined,
 )
 from fivespot.views.shown_problems import server_to_check, shown_problems, with_changed_host_id
+from fivespot.views.siblings import depends_on_siblings
 from fivespot.views.unreported import hold_is_over
 from fivespot.views.wording import address_of
 
@@ -84,7 +85,9 @@ class ServerState:
         health = with_changed_host_id(health, self.status.unconfirmed, self.inputs.server)
         health = with_missed_booking(health, self.status, self.inputs.own.reclaims, now)
         health = ServerState(self.kind, self.status, self.inputs, health)._with_blockers(around, now)
-        return replace(self, health=around.with_handback(health), now=now)
+        if around.handback is not None and depends_on_siblings(health):
+            health = health.with_problem(around.handback.problem)
+        return replace(self, health=health, now=now)
 
     def _with_blockers(self, around: Surroundings, now: datetime) -> Health:
         status, health = self.status, self.health

@@ -12,36 +12,34 @@ from datetime import datetime
 
 from fivespot.api import ConditionType
 from fivespot.lending.kinds import MACHINES, ScheduleId
-from fivespot.lending.servers import Server
+from fivespot.lending.server_view import Servers, binding_of
 from fivespot.runtime import ApiError, Key, Object
 from fivespot.views.blockers import Surroundings
 from fivespot.views.leaders import Leaders
 from fivespot.views.reader import ClusterReader, schedule_state
-from fivespot.views.siblings import SiblingIndex, depends_on_siblings
+from fivespot.views.siblings import depends_on_siblings, sibling_handback
 from fivespot.views.summaries import LendingSummary, ScheduleSummary
 
 
 def surroundings_of(
-    key: Key,
-    server: Server | None,
-    schedule: ScheduleSummary | None,
-    leaders: Leaders,
-    siblings: SiblingIndex,
-    now: datetime,
+    key: Key, schedule: ScheduleSummary | None, leaders: Leaders, servers: Servers, now: datetime
 ) -> Surroundings:
     """Return the surroundings of a machine, a set or a capacity. Of the last two, only the schedule counts.
 
-    :param server: the one that its spec names.
     :param schedule: its own; None if that does not exist or may not be read.
+    :param servers: has the machine and its siblings, or neither.
     """
-    return Surroundings(
-        schedule=schedule.announced if schedule is not None else None,
-        stale_schedule=schedule.staleness(now) if schedule is not None else None,
-        fault_below=schedule.fault_below if schedule is not None else None,
-        leaders=leaders,
-        duplicate=siblings.duplicates.of(key),
-        shared=siblings.duplicates.is_shared(key),
-        handback=siblings.handback(key, server),
+    around = Surroundings(leaders=leaders)
+    if schedule is not None:
+        stale = schedule.staleness(now)
+        around = Surroundings(schedule.announced, stale, leaders, fault_below=schedule.fault_below)
+    if (binding := servers.get(key)) is None:
+        return around
+    server = servers.of(binding)
+    return around._replace(
+        duplicate=next((each.key.name for each in server.other_lenders() if each.schedule == binding.schedule), ""),
+        shared=any(server.other_lenders()),
+        handback=sibling_handback(binding, servers),
     )
 
 
@@ -59,7 +57,7 @@ class LendingReader:
         self._leaders = leaders
         self._schedules: dict[ScheduleId, ScheduleSummary | None] = {}
         self._namespaces: set[str] = set()
-        self._siblings = SiblingIndex()
+        self._servers = Servers()
         self._add(listed)
 
     async def complete(self, lending: LendingSummary) -> LendingSummary:
@@ -74,7 +72,7 @@ class LendingReader:
         if _may_depend_on_siblings(lending):
             await self._list(lending.key.namespace)
         schedule = self._schedules[lending.schedule]
-        return surroundings_of(lending.key, lending.inputs.server, schedule, self._leaders, self._siblings, self._now)
+        return surroundings_of(lending.key, schedule, self._leaders, self._servers, self._now)
 
     async def _list(self, namespace: str) -> None:
         if namespace not in self._namespaces:
@@ -86,7 +84,7 @@ class LendingReader:
     def _add(self, machines: Iterable[Object]) -> None:
         for obj in machines:
             self._namespaces.add(obj.key.namespace)
-            self._siblings.put(obj)
+            self._servers.put(binding_of(obj))
 
 
 def _may_depend_on_siblings(lending: LendingSummary) -> bool:

@@ -8,7 +8,6 @@ import pytest
 
 from fivespot.lending.controls import Want
 from fivespot.views import blockers, leaders, server, times
-from fivespot.views.duplicates import Duplicates
 from fivespot.views.explanation import brief
 
 from .truth_day import TruthDay
@@ -96,7 +95,7 @@ MUTANTS = {
     "no Lease is read": (507, lambda patch: patch.setattr(leaders, "_lapsed_since", lambda *_: None)),
     "an order may stay unreported": (237, lambda patch: patch.setattr(blockers, "overdue_input", lambda *_: "")),
     "Cluster API always acts": (1487, lambda patch: patch.setattr(blockers, "_idle_cluster_api", lambda *_: None)),
-    "a duplicate is no problem": (16, lambda patch: patch.setattr(Duplicates, "of", lambda *_: "")),
+    "a duplicate is no problem": (16, lambda patch: patch.setattr(server, "listed_twice", lambda _: None)),
     "a reclaim is due at the close": (381, lambda patch: patch.setattr(times, "_FOR_DEADLINE", tuple(Want))),
     "there is always something to do": (25, lambda patch: patch.setattr(brief, "_needs_attention", lambda *_: True)),
 }

@@ -3,17 +3,17 @@
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from typing import Final, NamedTuple
 
 import msgspec
 
 from fivespot.api import ConditionType, names
-from fivespot.lending.former_names import is_leaving
-from fivespot.lending.servers import Server, acknowledges_shared_address, server_of
+from fivespot.lending.kinds import ScheduleId
+from fivespot.lending.server_view import Role, ServerBinding, Servers, read_binding
+from fivespot.lending.servers import Server
 from fivespot.lending.status import Status, text_at, value_at
 from fivespot.runtime import Key, Object
-from fivespot.views.duplicates import Duplicates, ServerIndex
 from fivespot.views.wording import listed, natural, spec_source
 
 from .findings import CheckResult
@@ -28,6 +28,7 @@ _DISTINGUISH: Final = "If they are different servers, give each its own spec.hos
 class _Use(NamedTuple):
     """What one ScheduledMachine says of its server.
 
+    :param schedule: None if it is disabled or leaving.
     :param spec: the infrastructure spec, where nothing else identifies a server and this may.
     :param outdated: its Machine was made from an earlier spec, which may have named another server.
     :param needs_own_address: nobody has said that its address leads to several servers.
@@ -36,6 +37,7 @@ class _Use(NamedTuple):
     key: Key
     spec_source: str
     server: Server | None
+    schedule: ScheduleId | None
     spec: bytes
     running: bool
     outdated: bool
@@ -64,8 +66,7 @@ def check_servers(machines: Sequence[Object], result: CheckResult) -> None:
             )
             result.warning("ServerShared", f"{_listed(group)} name one server in different namespaces", advice)
     _check_addresses(uses, result)
-    by_key = {use.key: use for use in uses}
-    for group in _shared([by_key[key] for key in keys] for keys in Duplicates(machines).groups()):
+    for group in _by_server((use for use in uses if use.schedule), scope=lambda use: str(use.schedule)):
         problem = f"{_listed(group)} name one server and one schedule"
         result.warning("SameInfrastructure", problem, "Only one gets it. If that is a mistake:", _edit(group[-1]))
     with_spec = defaultdict[object, list[_Use]](list)
@@ -101,28 +102,33 @@ def _check_addresses(uses: Iterable[_Use], result: CheckResult) -> None:
 def _use(obj: Object) -> _Use:
     body = obj.decode(truncate=True)
     spec, status = body.get("spec") or {}, Status(body.get("status"))
-    server, given = server_of(spec), value_at(spec, "infrastructureSpec", "spec")
-    telling = server is None and isinstance(given, Mapping) and given and _ANY_HOST.isdisjoint(given)
+    binding, given = read_binding(obj.head, body), value_at(spec, "infrastructureSpec", "spec")
+    telling = binding.server is None and isinstance(given, Mapping) and given and _ANY_HOST.isdisjoint(given)
     kind = text_at(spec, "infrastructureSpec", "kind")
     return _Use(
         key=obj.key,
         spec_source=spec_source(obj.head),
-        server=server,
+        server=binding.server,
+        schedule=binding.schedule,
         spec=msgspec.json.encode([kind, given], order="sorted") if telling else b"",
         running=status.has_machine,
         outdated=status.condition(ConditionType.UP_TO_DATE).is_false,
-        needs_own_address=not acknowledges_shared_address(obj.head.labels),
-        leaving=is_leaving(obj.head),
+        needs_own_address=not binding.shares_address,
+        leaving=binding.leaving,
     )
 
 
-def _by_server(uses: Iterable[_Use]) -> list[list[_Use]]:
-    """Return the groups that mean one server."""
-    index, by_key = ServerIndex(), {use.key: use for use in uses}
-    for key, use in by_key.items():
-        if use.server is not None:
-            index.put(key, use.server)
-    return _shared([by_key[key] for key in group] for group in index.groups())
+def _by_server(uses: Iterable[_Use], scope: Callable[[_Use], str] = lambda _: "") -> list[list[_Use]]:
+    """Return the groups that mean one server and are in one scope, without comparing each with each."""
+    by_key = {Key(scope(use), str(use.key)): use for use in uses}
+    index = Servers(ServerBinding(key=key, server=use.server) for key, use in by_key.items())
+    # One search for each id, and one for each address that is given without an id.
+    searches = dict.fromkeys(
+        (Key(key.namespace, ""), Server(use.server.host_id) if use.server.host_id else use.server)
+        for key, use in by_key.items()
+        if use.server is not None
+    )
+    return _shared([by_key[each.key] for each in index.find(*search, Role.ON)] for search in searches)
 
 
 def _shared(groups: Iterable[list[_Use]]) -> list[list[_Use]]:

@@ -33,7 +33,6 @@ from fivespot.views.blockers import Surroundings
 from fivespot.views.leaders import NO_LAPSE
 from fivespot.views.server import ServerState
 from fivespot.views.shown_problems import problem_line
-from fivespot.views.siblings import SiblingIndex
 from fivespot.views.surroundings import surroundings_of
 
 _TIMEOUTS: Final = ("spec.handback", "spec.gracefulShutdownTimeout", "spec.nodeDrainTimeout")
@@ -100,14 +99,14 @@ def machine_timelines(
     """
     machines = [(body, read_binding(unchecked_head(body), body)) for body in objects if _is_machine(body)]
     servers = Servers(binding for _, binding in machines if binding.has_claim(now))
-    siblings = SiblingIndex(Servers(binding for _, binding in machines if binding.unconfirmed))
+    siblings = Servers(binding for _, binding in machines)
     groups: dict[_Group, list[str]] = {}
     for body, binding in machines:
         if not _follows(body, schedule):
             continue
         situation = situation_of(body, now).with_siblings(servers.of(binding).coming_controls(now), now)
         # A timeline is computed from the spec of the schedule, and may come from files, which have no Leases.
-        around = surroundings_of(binding.key, binding.server, None, NO_LAPSE, siblings, now)
+        around = surroundings_of(binding.key, None, NO_LAPSE, siblings, now)
         if (group := _group_of(body, situation, around, period, now)) is not None:
             groups.setdefault(group, []).append(_name(body))
     if not groups:

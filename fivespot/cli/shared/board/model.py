@@ -8,11 +8,11 @@ from functools import partial
 
 from fivespot.cli.shared.zones import in_one_zone
 from fivespot.lending.kinds import LENDABLE, MACHINES, LendableKind, ScheduleId
+from fivespot.lending.server_view import Servers, binding_of
 from fivespot.runtime import Change, ChangeType, Key, Resource
 from fivespot.views.leaders import NO_LAPSE
 from fivespot.views.plain_words import plain
 from fivespot.views.shown_problems import problem_word
-from fivespot.views.siblings import SiblingIndex
 from fivespot.views.summaries import (
     ClusterMachineSummary,
     LendingSummary,
@@ -45,7 +45,7 @@ class Board:
         self.lendings: dict[LendableKind, dict[Key, LendingSummary]] = {kind: {} for kind in LENDABLE.values()}
         self.machines = self.lendings[MACHINES]
         self._cluster_machines: dict[Key, ClusterMachineSummary] = {}
-        self._siblings = SiblingIndex()
+        self._servers = Servers()
         self.leaders = NO_LAPSE
 
     def rows(self) -> list[LendingSummary]:
@@ -57,7 +57,7 @@ class Board:
 
         def timed(row: LendingSummary) -> LendingSummary:
             schedule = self.schedules.get(row.schedule)
-            return row.at(now, surroundings_of(row.key, row.inputs.server, schedule, self.leaders, self._siblings, now))
+            return row.at(now, surroundings_of(row.key, schedule, self.leaders, self._servers, now))
 
         return sets_with_members([timed(row) for row in self.rows()])
 
@@ -91,11 +91,11 @@ class Board:
         old = rows.pop(change.key, None)
         if change.type is ChangeType.DELETED:
             if kind is MACHINES:
-                self._siblings.remove(change.key)
+                self._servers.remove(change.key)
             say("gone")
             return
         if kind is MACHINES:
-            self._siblings.put(change.object)
+            self._servers.put(binding_of(change.object))
         new = rows[change.key] = summarize(kind, change.object)
         status = new.status
         if status.phase and (old is None or (old.status.phase, old.status.reason) != (status.phase, status.reason)):
