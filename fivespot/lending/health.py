@@ -372,7 +372,7 @@ def health_of(status: Status, generation: int) -> Health:
         current,
         awaited,
         deadline=reported_deadline(status) if to_hand_back and not free_in_time else NO_DEADLINE,
-        server_in_use=bool(status.raw.get("serverInUseBy")),
+        server_in_use=bool(status.server_in_use_by),
         vacated=vacated,
         guard=host if host and host.guarded and (status.node or not host.unconfirmed_reason) else None,
         teardown_due=teardown,
@@ -442,9 +442,9 @@ def _keeps_replicas(status: Status) -> bool:
     """Whether a capacity leaves its target at a lent size, because its schedule has never given a verdict."""
     if status.target is None or status.condition(CapacityCondition.HANDBACK_COMPLETE):
         return False
-    period = value_at(status.raw, "history", "current")
+    period = value_at(status.history, "current")
     lent_before = period is not None and value_at(period, "unwanted") is None
-    found_running = "writtenValue" not in status.raw and bool(status.target.in_use or status.target.ready)
+    found_running = status.number("writtenValue") is None and bool(status.target.in_use or status.target.ready)
     return status.decided_by == Want.INACTIVE and (lent_before or found_running)
 
 

@@ -185,7 +185,7 @@ def problems_of_set(status: Status, counts: HostCounts) -> Iterator[Problem]:
         yield Problem(Code.NO_VERDICT, unresolved[0].reason, unresolved[0].message, ready.since)
     if unhealthy:
         yield _from(Code.HOSTS_IN_TROUBLE, ready)
-    if isinstance(unconfirmed := status.raw.get("notConfirmed"), int) and unconfirmed:
+    if unconfirmed := status.number("notConfirmed"):
         message = f"nothing has confirmed the hand-back of {unconfirmed} of its servers"
         yield Problem(Code.NOT_CONFIRMED, Reason.HANDBACK_NOT_CONFIRMED, message)
     if notes and not unresolved and not unhealthy:

@@ -128,7 +128,7 @@ def binding_from(
         server=server,
         schedule=schedule if switches.enabled and not leaving else None,
         shares_address=acknowledges_shared_address(head.labels),
-        server_at_reclaim=read_server(status.raw.get("stoppedOn")),
+        server_at_reclaim=status.stopped_on,
         booked_servers=booked_servers(head.annotations),
         own=read_own_controls(switches, head.annotations),
         kept_by_owner=host if host is not None and host.kept_by_owner else None,

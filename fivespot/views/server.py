@@ -216,7 +216,7 @@ class ServerState:
             server = status.unconfirmed[-1]
         # Cluster API needs no manager to drain a Machine that is deleted.
         needs_manager = blocker in (*IDLE, Blocker.API_SERVER) and not status.machine_deleting
-        needs_cluster_api = blocker is Blocker.CLUSTER_API or bool(status.raw.get("pausedByClusterAPI"))
+        needs_cluster_api = blocker is Blocker.CLUSTER_API or status.paused_by_cluster_api
         no_drain_begins = status.ready and (needs_manager or needs_cluster_api)
         if server is None or not (is_unreachable or no_drain_begins):
             return set()

@@ -24,7 +24,7 @@ from fivespot.lending.kinds import MACHINES, Children, LendableKind, ScheduleId
 from fivespot.lending.owners import Owners, owners_of
 from fivespot.lending.problems import Code, Problem
 from fivespot.lending.set_counts import describe_changes
-from fivespot.lending.status import Status, items_at, mapping_at, read_instant, text_at
+from fivespot.lending.status import Status, items_at, mapping_at, read_instant, text_at, value_at
 from fivespot.runtime import Key, Object
 from fivespot.runtime.objects import group_of, rfc3339
 from fivespot.views.blockers import FaultBelow, stale_schedule
@@ -136,18 +136,18 @@ def summarize_schedule(kind: str, obj: Object) -> ScheduleSummary:
     display, ready = resolution.display, status.condition(ConditionType.READY)
     sources = islice(_references(body.get("spec"), head.namespace, _DEEPEST_REFERENCE), _MAX_REFERENCES)
     outdated = display.observed_generation is not None and display.observed_generation < head.generation
-    announced, overrides = text_at(status.raw, "nextTransitionTime"), items_at(status.raw, "overrides")
+    announced, overrides = text_at(body, "status", "nextTransitionTime"), items_at(body, "status", "overrides")
     starts = (read_instant(text_at(each, "startedAt")) for each in overrides if text_at(each, "state") == "Pending")
     edges = {text_at(each, field) for each in overrides for field in ("startedAt", "endsAt")}
     return ScheduleSummary(
         id=ScheduleId(head.namespace, kind, head.name),
         active=resolution.active if isinstance(resolution, Resolved) else None,
-        reported=isinstance(status.raw.get("active"), bool) or bool(ready),
+        reported=isinstance(value_at(body, "status", "active"), bool) or bool(ready),
         outdated=outdated,
         reason=display.reason,
         message=ready.message,
         since=read_instant(display.last_transition_time),
-        next=read_instant(status.raw.get("nextTransitionTime")),
+        next=read_instant(announced),
         warnings="; ".join(each.message for each in schedule_warnings(status)),
         own_warnings="; ".join(each.message for each in own_warnings(status)),
         warning_for_machines="; ".join(each.message for each in warnings_for_machines(status)),
@@ -241,7 +241,7 @@ class LendingSummary(ServerState):
         if self.left_set and self.health.settled and self.status.phase == Phase.DISABLED:
             message = f"it has left the set {self.set_name}"
         if self.health.server_in_use and self.health.settled:
-            message = f"its server is not back: {text_at(self.status.raw, 'serverInUseBy')} has it"
+            message = f"its server is not back: {self.status.server_in_use_by} has it"
         if self.on_short_notice:
             message = Fact(Claim.SHORT_NOTICE, self.status.handback_deadline).what
         if problems := self.problems:

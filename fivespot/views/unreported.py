@@ -50,6 +50,6 @@ def unreported_control(own: OwnControls, status: Status, health: Health, at: dat
 def hold_is_over(own: OwnControls, status: Status, health: Health, at: datetime) -> bool:
     """Whether status still reports a hold that has expired or was released."""
     held = health.problem(Code.HELD)
-    if held is None or held.reason == Reason.STOPPED or status.raw.get("pausedByClusterAPI"):
+    if held is None or held.reason == Reason.STOPPED or status.paused_by_cluster_api:
         return False
     return own.hold is None or not own.hold.in_force(at)

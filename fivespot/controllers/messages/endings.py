@@ -13,7 +13,6 @@ from fivespot.contract import PROVIDER_NOT_READY
 from fivespot.lending.controls import Want
 from fivespot.lending.health import Health, State
 from fivespot.lending.problems import Code
-from fivespot.lending.status import text_at
 
 from .alerts import missing_deadline, teardown_topic
 from .notification_log import LOST_FOR_DAYS, NO_DEADLINE, AlertState, NotificationKind
@@ -80,7 +79,7 @@ def _may_hide_failed_member(server: WatchedServer, now: datetime) -> bool:
     Such a schedule is inactive, and does not announce when it becomes active.
     """
     status = server.status
-    if text_at(status.raw, "spotSchedule", "reference", "kind") not in _DERIVED_KINDS or status.in_schedule:
+    if status.schedule_kind not in _DERIVED_KINDS or status.in_schedule:
         return False
     opens = server.windows is not None and server.windows.next_change is not None
     resolved_since = status.condition(ConditionType.SPOT_SCHEDULE_RESOLVED).since or now

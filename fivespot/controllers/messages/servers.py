@@ -106,7 +106,7 @@ class WatchedServer:
 
     @property
     def machine_uid(self) -> str:
-        return text_at(self.status.raw, "machineRef", "uid")
+        return self.status.machine_uid
 
     @property
     def lent_address(self) -> str:
@@ -116,7 +116,7 @@ class WatchedServer:
 
     @property
     def history_since(self) -> str:
-        return text_at(mapping_at(self.status.raw, "history"), "since")
+        return text_at(self.status.history, "since")
 
     def may_need_notification(self, now: datetime) -> bool:
         """Whether to check the server for alerts. This runs for all servers every few seconds, so it must be cheap."""
@@ -169,7 +169,7 @@ def read_watched(obj: Object, settings: MessageSettings) -> WatchedServer:
     reclaims = tuple(read_reclaims(obj.head.annotations))
     binding = read_binding(obj.head, body)
     periods = _periods(status)
-    windows = read_windows(value_at(status.raw, "history", "windows"))
+    windows = read_windows(value_at(status.history, "windows"))
     return WatchedServer(
         key=obj.key,
         uid=obj.head.uid,
@@ -214,7 +214,7 @@ def _quiet_until(health: Health, status: Status, windows: Windows | None) -> dat
 
 
 def _periods(status: Status) -> list[Period]:
-    history = read_history(status.raw.get("history"))
+    history = read_history(status.history)
     return [] if history is None else history.all_periods()
 
 

@@ -61,7 +61,7 @@ async def replay_decision(
     body = abridged(obj).decode(truncate=True)
     stored = read_stored_status(body)
     # The controller reports an invalid spec in this condition, before any other obstacle.
-    launchable = Status(stored.raw).condition(ConditionType.LAUNCHABLE)
+    launchable = stored.written.condition(ConditionType.LAUNCHABLE)
     spec = read_spec(body, validated=launchable.is_true and launchable.observed_generation == obj.head.generation)
     snapshot_now = partial(_snapshot, clock, inputs, obj.head, spec, stored, capi_version)
     evaluation = await evaluate(inputs, LiveLookup(client, inputs), snapshot_now, answers=answers)
@@ -83,7 +83,7 @@ def _has_access(spec: SpecView, status: Status) -> bool:
 def _snapshot(
     clock: Clock, inputs: Inputs, head: Head, spec: SpecView, stored: StoredStatus, capi_version: str | None
 ) -> Snapshot:
-    reported = Status(stored.raw)
+    reported = stored.written
     paused = reported.condition(ConditionType.PAUSED)
     if _has_access(spec, reported):
         spec = with_access(spec, stored)
@@ -99,10 +99,10 @@ def _snapshot(
         ready_timeout=_NO_TIMEOUT,
         stopped=paused.message if paused.reason == Reason.STOPPED else "",
         stop_lease=reported.stop_lease,
-        siblings=reported_siblings(stored),
-        booking=reported_booking(head.annotations, stored.raw, clock.now()),
+        siblings=reported_siblings(reported),
+        booking=reported_booking(head.annotations, reported, clock.now()),
     )
-    if stored.launch_check is not None and stored.raw.get("observedGeneration") == head.generation:
+    if stored.launch_check is not None and stored.written.observed_generation == head.generation:
         # The controller's dry runs count, although it may see other details of the CRDs than this user.
         snapshot = replace(snapshot, launch_check=replace(stored.launch_check, inputs=launch_inputs(snapshot)))
     # Without a finalizer the controller has not seen the object yet, and nothing was created for it.

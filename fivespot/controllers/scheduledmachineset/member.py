@@ -31,7 +31,7 @@ from fivespot.lending.inputs import (
 )
 from fivespot.lending.problems import Code
 from fivespot.lending.servers import Server, server_of
-from fivespot.lending.status import Status, value_at
+from fivespot.lending.status import Status
 from fivespot.runtime.objects import UNDECODABLE, Head, Object
 
 from .hosts import digest, stops_of, without_stops
@@ -221,7 +221,7 @@ def read_member(obj: Object, ready_timeout: timedelta = READY_TIMEOUT) -> Member
         blocked=blocked,
         ready=health.wanted and status.ready,
         waiting=reason == Reason.WAITING_FOR_TURN,
-        settled=health.current and health.settled and (not head.deleting or "keptFor" in status.raw),
+        settled=health.current and health.settled and (not head.deleting or bool(status.kept_for)),
         health=health,
         down=health.current and at_rest and not status.has_machine,
         outdated=status.condition(ConditionType.UP_TO_DATE).is_false,
@@ -235,7 +235,7 @@ def read_member(obj: Object, ready_timeout: timedelta = READY_TIMEOUT) -> Member
 
 def _never_ready(status: Status, created: datetime | None) -> bool:
     """Whether the period in which the last Machine was created had no ready node."""
-    if created is None or (history := read_history(status.raw.get("history"))) is None:
+    if created is None or (history := read_history(status.history)) is None:
         return False
     periods = history.all_periods()
     # Filter by end time, because the manager may note a period's beginning after it has created the Machine.
@@ -266,8 +266,8 @@ def _stage(status: Status, health: Health, reason: str, *, gated: bool) -> Stage
     if status.has_machine and kept and not status.ready:
         return Stage.STARTING
     if not health.wanted:
-        resolved = value_at(status.raw, "spotSchedule", "resolved")
-        return Stage.IDLE if resolved and status.decided_by == Reason.SCHEDULE_INACTIVE else Stage.NEEDS_NO_SLOT
+        is_idle = status.schedule_resolved and status.decided_by == Reason.SCHEDULE_INACTIVE
+        return Stage.IDLE if is_idle else Stage.NEEDS_NO_SLOT
     if status.has_machine:
         return Stage.NEEDS_NO_SLOT
     if reason in (Reason.MACHINE_CREATION_FAILED, Reason.ACTIVATION_RATE_LIMITED):

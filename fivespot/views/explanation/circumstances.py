@@ -103,7 +103,7 @@ def _decision(evaluated: Evaluated, back_until: datetime | None) -> Fact | None:
     """Say why the Machine should or should not exist."""
     snapshot, want = evaluated.snapshot, evaluated.plan.want
     if snapshot.head.deleting:
-        return Fact(Claim.DELETION_WAITS if snapshot.stored.kept_for else Claim.DELETED)
+        return Fact(Claim.DELETION_WAITS if snapshot.stored.written.kept_for else Claim.DELETED)
     if want is Want.KILLED:
         return Fact(Claim.KILL_SWITCH)
     if want is Want.DISABLED and is_leaving(snapshot.head):

@@ -71,7 +71,7 @@ def _timer_events(evaluated: Evaluated) -> Iterator[Fact]:
         yield Fact(Claim.REMARK, words="it is lent as soon as the administrator's limits allow it")
     elif plan.reason == "ReplacementDelayed" and plan.wake is not None:
         yield Fact(Claim.REMARK, plan.wake, f"replacement {plan.replaced.count} is created", minor=True)
-    elif snapshot.head.deleting and not plan.overdue and not snapshot.stored.kept_for:
+    elif snapshot.head.deleting and not plan.overdue and not snapshot.stored.written.kept_for:
         warning = "the deletion has taken too long: a Warning is sent"
         yield Fact(Claim.REMARK, deletion_limit(snapshot), warning, minor=True)
     elif plan.settled and plan.want is Want.ACTIVE and plan.replaced.count and plan.wake is not None:

@@ -69,7 +69,7 @@ def _deletion_awaits_reclaims(evaluated: Evaluated) -> bool:
     """Whether the ScheduledMachine was deleted, or removed by its set, and stays for its reclaims and bookings."""
     snapshot = evaluated.snapshot
     if snapshot.head.deleting:
-        return bool(snapshot.stored.kept_for)
+        return bool(snapshot.stored.written.kept_for)
     return is_leaving(snapshot.head) and bool(unexpired_reclaims(snapshot.head.annotations, snapshot.now))
 
 

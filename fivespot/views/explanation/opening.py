@@ -16,7 +16,7 @@ from fivespot.history.record import read_history
 from fivespot.lending.controls import Want
 from fivespot.lending.health import Health, State
 from fivespot.lending.problems import Code, Problem
-from fivespot.lending.status import Status, text_at
+from fivespot.lending.status import Status
 from fivespot.views.blockers import IDLE, NO_MANAGER, Blocker
 from fivespot.views.explanation.circumstances import Circumstances
 from fivespot.views.facts import Claim, Fact, joined
@@ -105,7 +105,7 @@ def _place(facts: Circumstances, health: Health, place: Word) -> Iterator[Fact]:
         stops_later = all(stop is not None and stop > facts.now for stop in facts.state.guard_stop_times)
         yield Fact(Claim.COUNTS_AS_LENT if stops_later and facts.running else Claim.MAY_NOT_BE_BACK)
     elif place is Word.USED_BY_OTHER:
-        other = text_at(facts.state.status.raw, "serverInUseBy")
+        other = facts.state.status.server_in_use_by
         yield Fact(Claim.SHARED, words=f"{other}, which {'still ' * health.wanted}has it")
     elif place is Word.BACK:
         yield _back(facts, health)
@@ -157,7 +157,7 @@ def _back(facts: Circumstances, health: Health) -> Fact:
 
 def _last_removal(status: Status) -> datetime | None:
     """Return when its last machine was gone. No condition tells, because each also changes for other reasons."""
-    history = read_history(status.raw.get("history"))
+    history = read_history(status.history)
     if history is None or (history.current is not None and history.current.ready is not None):
         return None
     return next((period.gone for period in reversed(history.past()) if period.existed), None)
@@ -232,7 +232,7 @@ def _present_activity(facts: Circumstances, health: Health, place: Word) -> Fact
 
 
 def _hold(facts: Circumstances, place: Word) -> Fact:
-    if place is Word.RETURNING and not facts.running and not facts.state.status.raw.get("pausedByClusterAPI"):
+    if place is Word.RETURNING and not facts.running and not facts.state.status.paused_by_cluster_api:
         return Fact(Claim.REMARK, words=f"{facts.hold}, but its removal had already begun")
     return Fact(Claim.DELETION_HELD if facts.deleting else Claim.HELD, words=facts.hold)
 

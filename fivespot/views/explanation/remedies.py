@@ -15,7 +15,7 @@ from fivespot.contract import (
     Unresolved,
 )
 from fivespot.contract.guard import TAKE_BACK_COMMAND
-from fivespot.contract.late import HANDBACK_OVERDUE, NODE_LOST, NOT_READY_IN_TIME, late_reason
+from fivespot.contract.late import HANDBACK_OVERDUE, NODE_LOST, NOT_READY_IN_TIME
 from fivespot.lending.child_kinds import KUBEADM_CONFIG
 from fivespot.lending.cluster_api import Known
 from fivespot.lending.controls import Want
@@ -194,7 +194,7 @@ def _for_slow_machine(evaluated: Evaluated) -> Iterator[Remedy]:
         advice = "look for an error in the conditions and events of its Machine"
         if snapshot.machine.tearing_down:
             advice = "wait for the clean-up; if it hangs, look for an error in the conditions of its Machine"
-        elif late_reason(evaluated.reported.raw) == NODE_LOST:
+        elif evaluated.reported.late_reason == NODE_LOST:
             advice = f"{LOST_ADVICE}; to see what Cluster API reports"
         elif snapshot.machine.draining:
             advice = "wait for the Pods on its node, or delete them to get the server back now; to see which they are"
@@ -221,8 +221,8 @@ def _for_stalled_provider(evaluated: Evaluated) -> Iterator[Remedy]:
 
 
 def _for_late_machine(evaluated: Evaluated) -> Iterator[Remedy]:
-    snapshot, reason = evaluated.snapshot, late_reason(evaluated.reported.raw)
-    if evaluated.plan.want is Want.ACTIVE and late_reason(evaluated.status.raw) == HANDBACK_OVERDUE:
+    snapshot, reason = evaluated.snapshot, evaluated.reported.late_reason
+    if evaluated.plan.want is Want.ACTIVE and evaluated.status.late_reason == HANDBACK_OVERDUE:
         reclaim = f"fivespot reclaim {snapshot.head.namespace}/{snapshot.head.name} --now --for 12h"
         yield Remedy("Reclaim", "take the server back without its schedule", reclaim)
     if snapshot.machine is None or evaluated.plan.settled or evaluated.plan.paused or evaluated.plan.stopped:

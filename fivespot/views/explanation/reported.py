@@ -14,9 +14,9 @@ from fivespot.lending.causes import CauseKeys, grouped
 from fivespot.lending.health import OUTRANK_SCHEDULE, OutOfDateReason
 from fivespot.lending.kinds import CAPACITIES, Children
 from fivespot.lending.problems import REMARKS, Code, cannot_scale
-from fivespot.lending.status import HostNote, text_at
+from fivespot.lending.status import HostNote
 from fivespot.runtime import ApiError, ConfigError, Object
-from fivespot.runtime.objects import group_of, rfc3339
+from fivespot.runtime.objects import rfc3339
 from fivespot.views.explanation.overruled_hosts import OverruledHosts, overruled_hosts
 from fivespot.views.explanation.pool_drains import Removal, removals_of
 from fivespot.views.explanation.schedule_remedies import remedy_below
@@ -210,7 +210,7 @@ def _target_remedies(capacity: LendingSummary) -> Iterator[Remedy]:
     """Yield the way to a capacity's target. Status still refers to a target that has been deleted."""
     status, namespace = capacity.status, capacity.key.namespace
     reason = status.condition(CapacityCondition.TARGET_RESOLVED).reason
-    kind, group = text_at(status.raw, "targetRef", "kind"), group_of(text_at(status.raw, "targetRef", "apiVersion"))
+    group, kind = status.target_kind
     if reason == CapacityReason.TARGET_CRD_NOT_INSTALLED:
         advice = "install the kind of its target; to see which kinds there are"
         yield Remedy("ListKinds", advice, "kubectl api-resources" + f" --api-group={group}" * bool(group))

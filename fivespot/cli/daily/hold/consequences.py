@@ -140,7 +140,7 @@ class _Preview:
             place = ()
         if booking is not None:
             events = _of_booking(evaluated, booking, stuck=explanation.circumstances.state.stuck)
-        elif (successor := evaluated.snapshot.stored.kept_for) and not unexpired_reclaims(
+        elif (successor := evaluated.reported.kept_for) and not unexpired_reclaims(
             obj.head.annotations, explanation.at
         ):
             events += (Fact(Claim.REMARK, words=f"its deletion no longer waits, and {successor} may lend the server"),)
@@ -154,7 +154,7 @@ class _Preview:
         body, head = obj.decode(truncate=True), obj.head
         binding, stored = read_binding(head, body), read_stored_status(body)
         reclaims = list_reclaims(head.annotations, self.run.now)
-        if binding.server is None or not reclaims or stored.raw.get("machineRef"):
+        if binding.server is None or not reclaims or stored.written.has_machine:
             return None
         if head.namespace not in self.lent:
             self.lent[head.namespace] = await lent_servers(self.run.session, head.namespace)

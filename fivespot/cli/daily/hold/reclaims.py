@@ -186,7 +186,7 @@ async def end_reclaims(run: Annotator) -> list[Outcome]:
             emergency = None
         if not in_force and emergency is None:
             await writer.store(obj, {})
-            by_sibling = reported_siblings(read_stored_status(obj.decode(truncate=True))).taken_back
+            by_sibling = reported_siblings(read_stored_status(obj.decode(truncate=True)).written).taken_back
             elsewhere = (
                 f", but {clean(by_sibling.words, 4 * TEXT_BYTES)}; end it there" if by_sibling is not None else ""
             )

@@ -88,7 +88,7 @@ def _own(kind: LendableKind, obj: Object, selector: Selector) -> Record | None:
         return None
     body = obj.decode(truncate=True)
     status, schedule = Status(body.get("status")), kind.schedule_of(obj.key.namespace, body).label
-    stored, handback = status.raw.get("history"), read_handback(mapping_at(body, "spec"))
+    stored, handback = status.history, read_handback(mapping_at(body, "spec"))
     return Record(
         kind,
         *obj.key,

@@ -222,7 +222,7 @@ def _notes(situation: Situation, status: Status, now: datetime) -> Iterator[str]
     if own.hold is not None and own.hold.in_force(now):
         yield str(own.hold)
     yield from (str(reclaim) for reclaim in own.reclaims if reclaim.start)
-    if (by_sibling := reported_booking({}, status.raw, now)) is not None:
+    if (by_sibling := reported_booking({}, status, now)) is not None:
         yield str(by_sibling)
 
 

@@ -11,7 +11,6 @@ from typing import Final
 from fivespot.cli.shared.board.feed import ActivityFeed
 from fivespot.cli.shared.board.model import Board
 from fivespot.lending.kinds import MACHINES, LendableKind
-from fivespot.lending.status import read_instant
 from fivespot.runtime import ApiError, Client, Key, merge_patch
 from fivespot.testing.virtual_time import PacedLoop
 
@@ -79,7 +78,7 @@ class Controls:
             *(row.status.next_cleanup for row in machines),
             *(row.status.handback_start for row in machines),
             *(each.until for row in machines for each in row.inputs.own.reclaims),
-            *(read_instant(row.status.raw.get("bookedUntil")) for row in machines),
+            *(row.status.booked_until for row in machines),
             *(hold.until for row in machines if (hold := row.inputs.own.hold)),
         ]
         ahead = [instant - lead for instant in due if instant is not None and instant > now + lead]

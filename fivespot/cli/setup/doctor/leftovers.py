@@ -85,7 +85,7 @@ async def check_finalizers(installation: Installation, result: CheckResult) -> N
         *((resources[schedule.kind], obj.head) for schedule, obj in schedules.objects.items()),
     ]
     reclaimed_uids = {
-        obj.head.uid for obj in machines if obj.head.deleting and "keptFor" in summarize_machine(obj).status.raw
+        obj.head.uid for obj in machines if obj.head.deleting and bool(summarize_machine(obj).status.kept_for)
     }
     for resource, head in objects:
         since = read_instant(head.deletion_timestamp)

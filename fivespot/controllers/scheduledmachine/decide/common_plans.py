@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from datetime import datetime, timedelta
 
-from fivespot.api import ConditionType, Phase, Reason
+from fivespot.api import Phase, Reason
 from fivespot.contract import EffectiveVerdict
 from fivespot.lending.cluster_api import Known
 from fivespot.lending.controls import Want
@@ -181,6 +181,6 @@ def is_our_status(stored: StoredStatus) -> bool:
     A status with an error proves nothing, because it may have been written before anything could be searched; nor does
     the status of a reconciliation without a conclusion.
     """
-    if stored.reason_of(ConditionType.READY) == Reason.RECONCILE_FAILED:
+    if stored.written.reason == Reason.RECONCILE_FAILED:
         return False
-    return stored.phase not in ("", Phase.ERROR) and stored.names_schedule
+    return stored.phase not in ("", Phase.ERROR) and bool(stored.written.schedule_kind)

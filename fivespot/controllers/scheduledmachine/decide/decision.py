@@ -170,7 +170,7 @@ def _wait_when_unreadable(snapshot: Snapshot, plan: Plan) -> Plan:
         due = snapshot.now + timedelta(seconds=snapshot.timings.unreadable_limit - snapshot.unreadable_for)
         plan = requeue_by(plan, due)
     # B14.3: a reclaim that ended during an outage is no activation if the schedule turns out to be inactive.
-    wanted_anew = plan.want is Want.ACTIVE and snapshot.stored.scheduled_reason not in ("", Want.ACTIVE)
+    wanted_anew = plan.want is Want.ACTIVE and snapshot.stored.written.decided_by not in ("", Want.ACTIVE)
     if (plan.verdict.known and not wanted_anew) or not plan.want.by_schedule or plan.steps:
         return plan
     if not lasting:
@@ -197,7 +197,7 @@ def _tolerate_recreated_schedule(snapshot: Snapshot, plan: Plan) -> Plan:
     seconds_left = snapshot.timings.recreation - snapshot.unresolved_for
     if not isinstance(resolution, Unresolved) or resolution.reason not in _WHILE_RECREATED or seconds_left <= 0:
         return plan
-    was_resolved = snapshot.stored.schedule_resolved and plan.verdict.known
+    was_resolved = snapshot.stored.written.schedule_resolved and plan.verdict.known
     has_work = plan.steps or plan.events or plan.ask is not None or snapshot.head.deleting
     if has_work or not was_resolved:
         return plan

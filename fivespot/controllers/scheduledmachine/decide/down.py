@@ -210,7 +210,7 @@ def _rate_limited(
 def _expected_slot_time(snapshot: Snapshot) -> datetime:
     """Return the time already shown in status, unless it is off by more than a few seconds."""
     slot_time = whole_second(snapshot.now + timedelta(seconds=snapshot.deletion_wait))
-    shown = snapshot.stored.next_cleanup
+    shown = snapshot.stored.written.next_cleanup
     return shown if shown is not None and abs(shown - slot_time) <= timedelta(seconds=5) else slot_time
 
 
@@ -393,7 +393,7 @@ def overdue(snapshot: Snapshot, plan: Plan) -> Plan:
     """
     has_needed_reclaims = bool(kept_for(snapshot))
     # B15.6: waiting for a reclaim is not overdue. Status records that wait while a new leader's caches are empty.
-    if (has_needed_reclaims and plan.nothing_left) or snapshot.stored.kept_for:
+    if (has_needed_reclaims and plan.nothing_left) or snapshot.stored.written.kept_for:
         return plan
     due = deletion_limit(snapshot)
     if snapshot.now < due:

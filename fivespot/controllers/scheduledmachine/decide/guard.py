@@ -24,7 +24,6 @@ from fivespot.lending.controls import Drain, Want
 from fivespot.lending.deadline import DeadlineState, booking_terms
 from fivespot.lending.guard_marks import sent_time
 from fivespot.lending.guard_stop_time import guard_stop_time
-from fivespot.lending.host_status import read_host
 from fivespot.lending.status import read_instant
 from fivespot.runtime.objects import replace, rfc3339
 
@@ -170,7 +169,7 @@ def _start_of_reserve(snapshot: Snapshot, plan: Plan) -> datetime | None:
     That is the start of the reserve: the time before the deadline that is set aside for cleaning up the server.
     """
     # B16.4: a restored copy has no deadline in status, and the computed one moves on with the clock.
-    reported = snapshot.stored.handback_deadline is not None
+    reported = snapshot.stored.written.handback_deadline is not None
     for_deadline = reported and plan.want.down and snapshot.deadline.state is DeadlineState.DUE
     if not for_deadline or (due := snapshot.due_back) is None:
         return None
@@ -178,7 +177,7 @@ def _start_of_reserve(snapshot: Snapshot, plan: Plan) -> datetime | None:
 
 
 def _receipt_is_stored(snapshot: Snapshot, machine: MachineView) -> bool:
-    written = read_host(snapshot.stored.raw)
+    written = snapshot.stored.written.host
     return written is not None and written.machine_uid == machine.head.uid and written.vacated_time is not None
 
 

@@ -163,7 +163,7 @@ def _ends_before_booking(snapshot: Snapshot, plan: Plan) -> bool:
 
 def _with_returned_node(snapshot: Snapshot, result: Timeliness) -> Timeliness:
     """B12.6: add that the server is not back although nothing is left, if the workload controller has seen its Node."""
-    if not snapshot.spec.access or not snapshot.stored.last_node:
+    if not snapshot.spec.access or not snapshot.stored.written.last_node:
         return result
     returned = snapshot.stored.condition(ConditionType.NODE_RETURNED)
     if returned is None or returned.status != "True":
@@ -178,12 +178,12 @@ def missed_deadline(snapshot: Snapshot) -> datetime | None:
     The schedule is active again, or the booking has ended, so condition Late will never report that deadline.
     """
     stored = snapshot.stored
-    booked_from = stored.booked_from
+    booked_from = stored.written.booked_from
     if snapshot.spec.handback is None and booked_from is None:
         return None
     if snapshot.machine is None or snapshot.machine.head.uid != stored.machine_uid:
         return None
-    if stored.late_reason in (HANDBACK_OVERDUE, HELD_PAST_CLOSE):
+    if stored.written.late_reason in (HANDBACK_OVERDUE, HELD_PAST_CLOSE):
         return None
     ended_booking = booked_from if booked_from != snapshot.booked else None
     for gone_by in (_superseded_deadline(snapshot), ended_booking):
@@ -202,10 +202,10 @@ def _superseded_deadline(snapshot: Snapshot) -> datetime | None:
         return None
     if close is not None and stored.handback_close is not None and close < stored.handback_close:
         return None
-    if stored.handback_deadline == stored.booked_from == snapshot.booked:
+    if stored.written.handback_deadline == stored.written.booked_from == snapshot.booked:
         # The deadline is that of a booking which is still in force, so condition Late says it.
         return None
-    return stored.handback_deadline
+    return stored.written.handback_deadline
 
 
 def _check_readiness(snapshot: Snapshot, plan: Plan) -> Timeliness:
@@ -222,7 +222,7 @@ def _check_readiness(snapshot: Snapshot, plan: Plan) -> Timeliness:
         return _ON_TIME
     now = whole_second(snapshot.now)
     since = min(stored.start_requested or now, now)
-    if _was_lost(snapshot, plan) or stored.late_reason == NODE_LOST:
+    if _was_lost(snapshot, plan) or stored.written.late_reason == NODE_LOST:
         return Timeliness(
             Condition(LATE, "True", NODE_LOST, _describe_loss(snapshot.host, since)), start_requested=since
         )
@@ -253,14 +253,14 @@ def _start_is_suspended(snapshot: Snapshot, plan: Plan) -> bool:
 def _was_lost(snapshot: Snapshot, plan: Plan) -> bool:
     """Whether a ready machine has lost its node, or was deleted for another cause than a shutdown."""
     machine = plan.machine
-    was_ready = snapshot.stored.node_ready is True
+    was_ready = snapshot.stored.written.ready
     if machine is not None and not machine.deleting:
         return was_ready and bool(machine.node) and machine.head.uid == snapshot.stored.machine_uid
     if snapshot.stored.shutdown_requested is not None or plan.shutdown_requested is not None:
         return False
     if machine is not None:
         return (was_ready or machine.ready) and bool(machine.node)
-    return was_ready and snapshot.stored.has_node and snapshot.stored.machine_uid != snapshot.cancelled_uid
+    return was_ready and bool(snapshot.stored.written.node) and snapshot.stored.machine_uid != snapshot.cancelled_uid
 
 
 def _children_remain(snapshot: Snapshot, plan: Plan) -> bool:
@@ -318,7 +318,7 @@ def _receipt_awaited_until(snapshot: Snapshot, plan: Plan) -> datetime | None:
     """
     machine = snapshot.machine
     evidence = snapshot.host.evidence
-    if snapshot.stored.late_reason != HELD_PAST_CLOSE or machine is None or evidence is None:
+    if snapshot.stored.written.late_reason != HELD_PAST_CLOSE or machine is None or evidence is None:
         return None
     if evidence.stop_time is None or snapshot.now < evidence.stop_time:
         return None
@@ -333,7 +333,7 @@ def _unwanted_since(snapshot: Snapshot) -> datetime:
     since = read_instant(snapshot.head.deletion_timestamp)
     scheduled = snapshot.stored.condition(ConditionType.SCHEDULED)
     if since is None and scheduled is not None and scheduled.status == "False":
-        since = snapshot.stored.condition_since(ConditionType.SCHEDULED)
+        since = snapshot.stored.written.condition(ConditionType.SCHEDULED).since
     return since or snapshot.now.replace(microsecond=0)
 
 
@@ -419,7 +419,7 @@ def _with_silent_schedule(snapshot: Snapshot, result: Timeliness) -> Timeliness:
     if snapshot.schedule_report_expected:
         # A new leader keeps the lateness that its predecessor reported. If it cleared it and set it again, the history
         # would count it twice.
-        was_wanted = snapshot.stored.scheduled_reason == Want.ACTIVE
+        was_wanted = snapshot.stored.written.decided_by == Want.ACTIVE
         overdue = _still_late(snapshot, HANDBACK_OVERDUE) if was_wanted else None
         return replace(result, condition=overdue or result.condition or _still_at_risk(snapshot))
     deadline = snapshot.deadline
@@ -458,7 +458,7 @@ def _still_at_risk(snapshot: Snapshot) -> Condition | None:
 
 def _still_late(snapshot: Snapshot, *reasons: str) -> Condition | None:
     """Return the stored condition Late if it is true for one of the reasons."""
-    return snapshot.stored.condition(LATE) if snapshot.stored.late_reason in reasons else None
+    return snapshot.stored.condition(LATE) if snapshot.stored.written.late_reason in reasons else None
 
 
 def _frozen_by(snapshot: Snapshot) -> str:

@@ -18,7 +18,6 @@ from fivespot.lending.child_kinds import NEED_VERSION
 from fivespot.lending.cluster_api import Known
 from fivespot.lending.cluster_conditions import UnmetCondition, relevant_conditions
 from fivespot.lending.controls import Want
-from fivespot.lending.status import Status
 from fivespot.lending.watching import describe_unadmitted, describe_unwatched
 from fivespot.runtime import Condition
 
@@ -91,7 +90,7 @@ def access_problem(snapshot: Snapshot) -> str:
         return ""
     if not snapshot.spec.access:
         return describe_unwatched(snapshot.head.namespace)
-    return describe_unadmitted(Status(snapshot.stored.raw))
+    return describe_unadmitted(snapshot.stored.written)
 
 
 def unfit_spec(snapshot: Snapshot) -> tuple[Reason, str] | None:
@@ -111,7 +110,7 @@ def unfit_spec(snapshot: Snapshot) -> tuple[Reason, str] | None:
 
 def access_unreported(snapshot: Snapshot) -> bool:
     """F1: whether the spec names the owner's programs, and the ``workload`` controller has yet to report on access."""
-    return snapshot.spec.protected and not Status(snapshot.stored.raw).condition(ConditionType.CHILD_CLUSTER_REACHABLE)
+    return snapshot.spec.protected and not snapshot.stored.written.condition(ConditionType.CHILD_CLUSTER_REACHABLE)
 
 
 def launchability(snapshot: Snapshot, plan: Plan) -> Launchability:

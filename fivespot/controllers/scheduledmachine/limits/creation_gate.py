@@ -72,16 +72,15 @@ class CreationGate:
         """Yield the creations of the last hour, from Machines and statuses, on the loop's clock."""
         wall, now, machines = self._clock.now(), self._clock.monotonic(), self._informers.machines
         seen = {
-            (obj.key, obj.head.creation_timestamp)
+            (obj.key, read_instant(obj.head.creation_timestamp))
             for obj in (machines.list() if machines is not None else ())
             if _of_a_scheduled_machine(obj.head)
         }
         seen |= {
-            (key, str(status.raw.get("lastScheduledTime")))
+            (key, status.written.created)
             for key, status in readable_statuses(self._informers.scheduled_machines.list())
         }
-        for key, text in seen:
-            at = read_instant(text)
+        for key, at in seen:
             if at is not None and 0 <= (wall - at).total_seconds() < _HOUR:
                 yield key, now - (wall - at).total_seconds()
 

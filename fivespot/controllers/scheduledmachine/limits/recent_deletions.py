@@ -37,7 +37,7 @@ def _last_removal(status: StoredStatus, history: History, *, has_machine: bool) 
     if current is not None and not has_machine and (current.unwanted is not None or current.inherits_removal):
         # No leader has seen this removal end. Its start is recorded, because status is written before a deletion.
         return history.updated
-    created = read_instant(status.raw.get("lastScheduledTime"))
+    created = status.written.created
     for period in reversed(history.past()):
         # The history alone cannot tell a window without a Machine from one whose unready Machine went at once.
         if period.existed or (created is not None and created >= period.wanted):

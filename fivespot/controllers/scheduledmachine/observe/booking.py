@@ -11,10 +11,9 @@ from datetime import datetime
 import msgspec
 
 from fivespot.api import names
-from fivespot.contract import clean
 from fivespot.contract.reclaim import Reclaim, may_have_reclaims, read_reclaims
 from fivespot.lending.bookings import first_booking
-from fivespot.lending.status import read_instant
+from fivespot.lending.status import Status
 from fivespot.runtime.objects import rfc3339
 
 
@@ -53,14 +52,13 @@ def first_of(reclaims: Iterable[Reclaim], now: datetime, on: str) -> Booking | N
     return Booking(found.start, found.until, str(found), found.limited, on)
 
 
-def reported_booking(annotations: Mapping[str, str], status: Mapping[str, object], now: datetime) -> Booking | None:
+def reported_booking(annotations: Mapping[str, str], status: Status, now: datetime) -> Booking | None:
     """Return the first booking from one ScheduledMachine alone: from its annotations, or a sibling's from status."""
-    own, on = read_booking(annotations, now), status.get("bookedOn")
-    start, end = read_instant(status.get("bookedFrom")), read_instant(status.get("bookedUntil"))
-    if not isinstance(on, str) or start is None or (end is not None and end <= now):
+    own, start, end = read_booking(annotations, now), status.booked_from, status.booked_until
+    if not status.booked_on or start is None or (end is not None and end <= now):
         return own
     words = f"booked from {rfc3339(start)} until {rfc3339(end) if end else 'further notice'}"
-    return earlier(own, Booking(start, end, words, on=clean(on, 253)))
+    return earlier(own, Booking(start, end, words, on=status.booked_on))
 
 
 def earlier(one: Booking | None, other: Booking | None) -> Booking | None:

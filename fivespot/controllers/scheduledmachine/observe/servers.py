@@ -19,7 +19,6 @@ from fivespot.lending.former_names import is_leaving, unexpired_reclaims
 from fivespot.lending.inputs import Switches
 from fivespot.lending.server_view import Role, ServerBinding, ServerView, SiblingControls, binding_from
 from fivespot.lending.servers import Server, acknowledges_shared_address, read_server, server_at, with_addresses
-from fivespot.lending.status import Status
 from fivespot.runtime import Change, ChangeType, Head, Informer, Key, Object
 from fivespot.runtime.errors import ProtocolError
 
@@ -302,7 +301,7 @@ def _taken_back(sibling: SiblingControls, now: datetime) -> TakenBack | None:
 
 
 def _binding(obj: Object) -> ServerBinding:
-    return binding_from(obj.head, server_named(obj), _spec(obj), Status(stored_status_of(obj).raw))
+    return binding_from(obj.head, server_named(obj), _spec(obj), stored_status_of(obj).written)
 
 
 def _servers_of_child(child: Head, in_spec: Server | None) -> tuple[Server, ...]:
@@ -358,7 +357,7 @@ def _successor_value(namespace: str, former_name: str) -> str:
 
 
 def _former_names(obj: Object) -> tuple[str, ...]:
-    return stored_status_of(obj).former_names if _FORMER_NAMES in obj.raw else ()
+    return stored_status_of(obj).written.former_names if _FORMER_NAMES in obj.raw else ()
 
 
 def _by_annotation(change: Change) -> Iterable[str]:

@@ -9,11 +9,9 @@ import msgspec
 
 from fivespot.api import ConditionType, Reason
 from fivespot.lending.controls import Want
-from fivespot.lending.status import text_at
-from fivespot.runtime import find_condition
+from fivespot.lending.status import Status
 
 from .booking import Booking
-from .stored_status import StoredStatus
 
 
 class TakenBack(msgspec.Struct, frozen=True):
@@ -58,26 +56,26 @@ class Siblings(msgspec.Struct, frozen=True):
 NO_SIBLINGS: Final = Siblings()
 
 
-def reported_siblings(stored: StoredStatus) -> Siblings:
+def reported_siblings(status: Status) -> Siblings:
     """Return the siblings as status reports them, for a reader that sees one ScheduledMachine alone."""
 
     def message_of(type_: str, reason: str) -> str:
-        found = find_condition(stored.raw.get("conditions"), type_) or {}
-        return str(found.get("message", "")) if found.get("reason") == reason else ""
+        found = status.condition(type_)
+        return found.message if found.reason == reason else ""
 
     taken_back = message_of(ConditionType.SCHEDULED, Want.TAKEN_BACK)
-    at_once = stored.raw.get("nextCleanup") is None
+    at_once = status.next_cleanup is None
     in_use = message_of(ConditionType.RECONCILING, Reason.WAITING_FOR_SERVER)
     running = message_of(ConditionType.LAUNCHABLE, Reason.SERVER_SHARED)
-    stop = TakenBack(taken_back, at_once=at_once, by=text_at(stored.raw, "takenBackBy")) if taken_back else None
-    in_use_by = text_at(stored.raw, "serverInUseBy")
+    stop = TakenBack(taken_back, at_once=at_once, by=status.taken_back_by) if taken_back else None
+    in_use_by = status.server_in_use_by
     return Siblings(
         stop,
         in_use,
         bool(in_use),
         running,
         in_use_by=in_use_by,
-        former_names=stored.former_names,
+        former_names=status.former_names,
         same_address=message_of(ConditionType.LAUNCHABLE, Reason.ADDRESS_SHARED),
-        named_by=stored.kept_for,
+        named_by=status.kept_for,
     )

@@ -354,7 +354,7 @@ class Snapshot(msgspec.Struct, frozen=True, dict=True):
             leaving=is_leaving(self.head),
             schedule=self.world.resolution,
             verdict=self.verdict,
-            booked_from=self.stored.booked_from,
+            booked_from=self.stored.written.booked_from,
             settled=self.rejoined | confirmed_uids(self.head.annotations),
             due_back=self.due_back,
         )

@@ -12,7 +12,6 @@ from fivespot.contract.reclaim import may_have_reclaims
 from fivespot.controllers.large_objects import abridged
 from fivespot.lending.cluster_api import CLUSTER_KIND, MACHINE_KIND, Known
 from fivespot.lending.host import with_inherited
-from fivespot.lending.host_status import read_unconfirmed
 from fivespot.lending.servers import acknowledges_shared_address, read_server
 from fivespot.runtime import Clock, Head, Key, Object
 from fivespot.runtime.errors import ProtocolError
@@ -114,7 +113,7 @@ class SnapshotSource:
         )
         if record.inherited:
             # Hand-backs that are in status by now, or have ended, must not be added again.
-            unwritten = set(snapshot.host.unconfirmed) - set(read_unconfirmed(stored.raw))
+            unwritten = set(snapshot.host.unconfirmed) - set(stored.written.unconfirmed)
             record.inherited = tuple(handback for handback in record.inherited if handback in unwritten)
         return snapshot
 
@@ -132,7 +131,9 @@ class SnapshotSource:
     def _siblings(self, obj: Object, spec: SpecView, stored: StoredStatus, world: World, now: datetime) -> Siblings:
         servers, made = self._informers.servers, _object_on_server(world)
         owns_address = not acknowledges_shared_address(obj.head.labels)
-        siblings = servers.siblings(obj.key, spec.server, made, now, stored.former_names, owns_address=owns_address)
+        siblings = servers.siblings(
+            obj.key, spec.server, made, now, stored.written.former_names, owns_address=owns_address
+        )
         if spec.kill_switch or may_have_reclaims(obj.head.annotations):
             siblings = servers.with_dependents(siblings, obj, now)
         if owns_address and spec.server is not None and (conflict := servers.same_address(obj.head, spec.server)):
@@ -158,11 +159,11 @@ def status_to_decide_by(obj: Object, record: Record) -> StoredStatus:
     later = read_stored_status({"status": unwritten})
     return replace(
         later,
-        raw=stored.raw,
+        written=stored.written,
         phase=stored.phase,
         bootstrap=stored.bootstrap,
         infrastructure=stored.infrastructure,
-        unwritten_want=later.scheduled_reason,
+        unwritten_want=later.written.decided_by,
     )
 
 

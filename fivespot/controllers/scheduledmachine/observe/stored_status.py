@@ -15,21 +15,20 @@ import msgspec
 
 from fivespot.api import ConditionType, Phase, Reason
 from fivespot.contract import HeldVerdict, Reference
-from fivespot.contract.late import late_reason
 from fivespot.contract.verdict_status import last_verdict
 from fivespot.controllers.large_objects import with_status_only
 from fivespot.lending.cluster_api import ChildRef
 from fivespot.lending.controls import Cause, Want
 from fivespot.lending.deadline import Remembered
 from fivespot.lending.host import NO_EVIDENCE, Host
-from fivespot.lending.host_status import read_host, read_unconfirmed
-from fivespot.lending.status import RefusedRequest, read_instant, read_refusal
+from fivespot.lending.status import RefusedRequest, Status, read_instant
 from fivespot.runtime import Condition, GroupKind, Head, Key, Object, find_condition
 from fivespot.runtime.errors import ProtocolError
 from fivespot.runtime.objects import group_of, replace
 
 MISSED_REASONS: Final = (Reason.MISSED_ONCE, Reason.MISSED_TWICE, Reason.MISSED_REPEATEDLY)
 """The reasons of condition StartMissed after one, two, and three or more missed windows."""
+_NO_STATUS: Final = Status(None)
 
 
 class ReplacementCount(msgspec.Struct, frozen=True):
@@ -49,10 +48,10 @@ class LaunchCheck(msgspec.Struct, frozen=True):
 
 
 class StoredStatus(msgspec.Struct, frozen=True):
-    """The ``status`` from the previous reconciliation: parsed fields, and the whole of it in ``raw``.
+    """The ``status`` from the previous reconciliation, and the controller's memory in it.
 
-    After a status write that failed, most fields hold what was to be written. ``raw``, and the properties that read
-    it, always say what the API server has.
+    After a status write that failed, most fields hold what was to be written. ``written`` always says what the API
+    server has.
 
     :param unwritten_want: the reason of condition Scheduled in a later status that could not be written.
     :param schedule: the schedule's last known ``status.active``, and which schedule that was.
@@ -63,7 +62,7 @@ class StoredStatus(msgspec.Struct, frozen=True):
     :param host: what is known of the physical server, such as whether its Pods have stopped.
     """
 
-    raw: Mapping[str, Any] = msgspec.field(default_factory=dict)
+    written: Status = _NO_STATUS
     phase: str = ""
     schedule: HeldVerdict | None = None
     reference_changed: datetime | None = None
@@ -80,6 +79,10 @@ class StoredStatus(msgspec.Struct, frozen=True):
     missed_windows: int = 0
     unwritten_want: str = ""
     host: Host = NO_EVIDENCE
+
+    @property
+    def raw(self) -> Mapping[str, Any]:
+        return self.written.raw
 
     def remembered(self, schedule: Reference) -> Remembered:
         """Return the stored inputs for computing the deadline. ``schedule`` is the current ``spec.schedule``."""
@@ -99,54 +102,6 @@ class StoredStatus(msgspec.Struct, frozen=True):
             return None
         return Condition(type_, found.get("status", "Unknown"), _text(found.get("reason")), _text(found.get("message")))
 
-    def condition_since(self, type_: str) -> datetime | None:
-        """Return the ``lastTransitionTime`` of a condition."""
-        found = find_condition(self.raw.get("conditions"), type_) or {}
-        return read_instant(found.get("lastTransitionTime"))
-
-    @property
-    def late_reason(self) -> str:
-        """The reason of condition Late; "" unless it is true."""
-        return late_reason(self.raw)
-
-    @property
-    def node_ready(self) -> bool | None:
-        """None if the Machine could not be read, or nothing was reported yet."""
-        ready = self.raw.get("ready")
-        return ready if isinstance(ready, bool) else None
-
-    @property
-    def has_node(self) -> bool:
-        return "nodeRef" in self.raw
-
-    @property
-    def last_node(self) -> str:
-        """The Node of the present or last Machine; noted only with access to the workload cluster."""
-        return _text(self.raw.get("lastNode"))
-
-    @property
-    def next_cleanup(self) -> datetime | None:
-        return read_instant(self.raw.get("nextCleanup"))
-
-    @property
-    def handback_deadline(self) -> datetime | None:
-        return read_instant(self.raw.get("handbackDeadline"))
-
-    @property
-    def booked_from(self) -> datetime | None:
-        """The start of the first booking: a period for which the server is reserved and must not be lent."""
-        return read_instant(self.raw["bookedFrom"]) if "bookedFrom" in self.raw else None
-
-    @property
-    def former_names(self) -> tuple[str, ...]:
-        listed = self.raw.get("formerNames")
-        return tuple(map(_text, listed)) if isinstance(listed, list) else ()
-
-    @property
-    def kept_for(self) -> str:
-        """``status.keptFor``: the object that would lend the server if this terminating ScheduledMachine were gone."""
-        return _text(self.raw.get("keptFor"))
-
     def is_copy(self, machine: Head) -> bool:
         """B16.4: whether a Machine came from a backup: it has no controller and is newer than the last one we created.
 
@@ -156,18 +111,9 @@ class StoredStatus(msgspec.Struct, frozen=True):
             return True
         if machine.controller is not None:
             return False
-        last_made = read_instant(self.raw.get("lastScheduledTime"))
+        last_made = self.written.created
         created = read_instant(machine.creation_timestamp)
         return last_made is not None and created is not None and last_made < created
-
-    @property
-    def schedule_resolved(self) -> bool:
-        return _mapping(self.raw.get("spotSchedule")).get("resolved") is True
-
-    @property
-    def names_schedule(self) -> bool:
-        """Whether status says which schedule its verdict came from, which a status of 5-Spot does not."""
-        return bool(_mapping(_mapping(self.raw.get("spotSchedule")).get("reference")))
 
     @property
     def launch_check(self) -> LaunchCheck | None:
@@ -177,38 +123,20 @@ class StoredStatus(msgspec.Struct, frozen=True):
         if found is None or found.get("status") not in ("True", "False", "Unknown"):
             return None
         texts = _text(found.get("reason")), _text(found.get("message"))
-        refused = read_refusal(self.raw) if found["status"] == "False" and self.phase != Phase.ERROR else None
+        refused = self.written.refusal if found["status"] == "False" and self.phase != Phase.ERROR else None
         return LaunchCheck(inputs, Condition(ConditionType.LAUNCHABLE, found["status"], *texts), refused)
-
-    @property
-    def scheduled_reason(self) -> str:
-        """The reason of condition Scheduled as last written."""
-        return self.reason_of("Scheduled")
 
     @property
     def last_want(self) -> str:
         """Why the Machine should exist or not: the latest reason of condition Scheduled, even if its write failed."""
-        return self.unwritten_want or self.reason_of("Scheduled")
-
-    @property
-    def problem_reason(self) -> str:
-        """The reason of condition Stalled, or else Reconciling: why the desired state is not reached."""
-        return self.reason_of("Stalled") or self.reason_of("Reconciling")
+        return self.unwritten_want or self.written.decided_by
 
     def blocks_server(self, cause: Cause) -> bool:
         """B15.4: whether a cause of shutdown, such as the kill switch, applies to all ScheduledMachines of the server.
 
         It does not if the status already reports that cause, but without ``blocksServer``.
         """
-        return cause.blocks_server and (self.raw.get("blocksServer") is True or self.scheduled_reason != cause.want)
-
-    def reason_of(self, type_: str) -> str:
-        """Return the reason of a condition as last written; "" if it is absent."""
-        conditions = self.raw.get("conditions")
-        for condition in conditions if isinstance(conditions, list) else ():
-            if isinstance(condition, dict) and condition.get("type") == type_:
-                return _text(condition.get("reason"))
-        return ""
+        return cause.blocks_server and (self.raw.get("blocksServer") is True or self.written.decided_by != cause.want)
 
 
 class _StatusOnly(TypedDict, total=False):
@@ -235,24 +163,25 @@ def read_stored_status(body: Mapping[str, Any]) -> StoredStatus:
     status = _mapping(body.get("status"))
     if not status:
         return StoredStatus()
+    written = Status(status)
     has_host = "host" in status or "unconfirmedHandbacks" in status
     stored = StoredStatus(
-        raw=status,
-        host=Host(read_host(status), read_unconfirmed(status)) if has_host else NO_EVIDENCE,
+        written=written,
+        host=Host(written.host, written.unconfirmed) if has_host else NO_EVIDENCE,
         phase=_text(status.get("phase")),
         schedule=last_verdict(status.get("spotSchedule")),
         reference_changed=read_instant(_mapping(status.get("spotSchedule")).get("referenceChangedTime")),
-        machine_uid=_text(_mapping(status.get("machineRef")).get("uid")),
+        machine_uid=written.machine_uid,
         bootstrap=_child(status.get("bootstrapRef")),
         infrastructure=_child(status.get("infrastructureRef")),
-        shutdown_requested=read_instant(status.get("shutdownRequestedTime")),
+        shutdown_requested=written.shutdown_requested,
         replaced=_read_replacements(status.get("replacements")),
-        history=status.get("history"),
-        start_requested=read_instant(status["startRequestedTime"]) if "startRequestedTime" in status else None,
-        handback_close=read_instant(status["handbackClose"]) if "handbackClose" in status else None,
-        handback_start=read_instant(status["handbackStart"]) if "handbackStart" in status else None,
-        failing_since=read_instant(status.get("requestFailingSince")),
-        missed_windows=_read_missed_windows(status),
+        history=written.history,
+        start_requested=written.start_requested,
+        handback_close=written.handback_close,
+        handback_start=written.handback_start,
+        failing_since=written.failing_since,
+        missed_windows=_read_missed_windows(written),
     )
     if stored.start_requested is None and _awaits_node(stored):
         return replace(stored, start_requested=_unready_since(stored))
@@ -268,22 +197,21 @@ def read_stored_children(body: Mapping[str, Any]) -> StoredStatus:
 
 
 def _awaits_node(stored: StoredStatus) -> bool:
-    return stored.node_ready is False and bool(stored.machine_uid) and stored.scheduled_reason == Want.ACTIVE
+    is_unready = stored.raw.get("ready") is False and bool(stored.machine_uid)
+    return is_unready and stored.written.decided_by == Want.ACTIVE
 
 
 def _unready_since(stored: StoredStatus) -> datetime | None:
     """Date a start by the conditions, for a status without ``startRequestedTime``."""
-    changes = map(stored.condition_since, (ConditionType.SCHEDULED, ConditionType.MACHINE_READY))
-    return max(filter(None, changes), default=None)
+    conditions = map(stored.written.condition, (ConditionType.SCHEDULED, ConditionType.MACHINE_READY))
+    return max((each.since for each in conditions if each.since), default=None)
 
 
-def _read_missed_windows(status: Mapping[str, Any]) -> int:
+def _read_missed_windows(status: Status) -> int:
     """Read ``missedWindows``. A status without that field has the count in the reason of condition StartMissed."""
-    in_a_row = status.get("missedWindows")
-    if isinstance(in_a_row, int) and 0 < in_a_row < 1_000_000:
-        return in_a_row
-    condition = find_condition(status.get("conditions"), ConditionType.START_MISSED) or {}
-    reason = condition.get("reason")
+    if 0 < status.missed_windows < 1_000_000:
+        return status.missed_windows
+    reason = status.condition(ConditionType.START_MISSED).reason
     return MISSED_REASONS.index(reason) + 1 if reason in MISSED_REASONS else 0
 
 

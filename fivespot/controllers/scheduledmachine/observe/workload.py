@@ -5,7 +5,6 @@ from __future__ import annotations
 from fivespot.api import ConditionType, Reason
 from fivespot.contract import clean
 from fivespot.lending.child_kinds import KATA_PATHS
-from fivespot.runtime import find_condition
 from fivespot.runtime.objects import replace
 
 from .spec import SpecView
@@ -23,9 +22,9 @@ def with_access(spec: SpecView, stored: StoredStatus) -> SpecView:
     if content := stored.raw.get("kataHash"):
         # The file is a part of the template, so a machine that was made with another is not up to date.
         return replace(spec, kata=True, template_hash=f"{spec.template_hash}-{clean(str(content), 16)}")
-    found = find_condition(stored.raw.get("conditions"), ConditionType.KATA_CONFIGURED) or {}
-    if found.get("reason") == Reason.NOT_ADMITTED:
+    found = stored.written.condition(ConditionType.KATA_CONFIGURED)
+    if found.reason == Reason.NOT_ADMITTED:
         # So far its machines have started without the file. Turning on access to the workload cluster must not stop
         # them from starting.
         return spec
-    return replace(spec, kata_pending=clean(str(found.get("message")), 768) if found.get("status") == "False" else "")
+    return replace(spec, kata_pending=clean(found.message, 768) if found.is_false else "")

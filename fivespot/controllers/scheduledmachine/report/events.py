@@ -47,7 +47,9 @@ def status_events(snapshot: Snapshot, plan: Plan, new: Mapping[str, Any]) -> lis
         message = resolved["message"] or f"{snapshot.spec.schedule} gives a verdict again"
         events.append(EventNote(reason=resolved["reason"], message=message, warning=lost))
     launch = find_condition(new.get("conditions"), ConditionType.LAUNCHABLE) or {}
-    new_obstacle = launch.get("status") == "False" and launch["reason"] != snapshot.stored.reason_of(launch["type"])
+    new_obstacle = (
+        launch.get("status") == "False" and launch["reason"] != snapshot.stored.written.condition(launch["type"]).reason
+    )
     if new_obstacle and plan.phase is not Phase.ERROR:
         events.append(EventNote(reason=Reason.NOT_LAUNCHABLE, message=launch["message"], warning=True))
     events += [*_late_events(snapshot, plan, new), *_deadline_events(snapshot, plan)]
@@ -62,7 +64,7 @@ def status_events(snapshot: Snapshot, plan: Plan, new: Mapping[str, Any]) -> lis
 def _late_events(snapshot: Snapshot, plan: Plan, new: Mapping[str, Any]) -> list[EventNote]:
     """B12.1: return one Warning for each new reason of condition Late."""
     late = find_condition(new.get("conditions"), ConditionType.LATE)
-    if late is None or late["reason"] == snapshot.stored.reason_of(ConditionType.LATE):
+    if late is None or late["reason"] == snapshot.stored.written.condition(ConditionType.LATE).reason:
         return []
     if late["status"] == "True":
         message = f"{late['message']}; now: {plan.message}"
@@ -73,7 +75,7 @@ def _late_events(snapshot: Snapshot, plan: Plan, new: Mapping[str, Any]) -> list
 
 def _deadline_events(snapshot: Snapshot, plan: Plan) -> Iterator[EventNote]:
     """Yield the Warnings for what no condition shows: a missed deadline, a skipped window, an unmet reclaim."""
-    before, machine = snapshot.stored.scheduled_reason, snapshot.machine
+    before, machine = snapshot.stored.written.decided_by, snapshot.machine
     if (missed := missed_deadline(snapshot)) is not None:
         message = f"the machine was to be gone by {rfc3339(missed)}, and stayed: no manager acted at that time"
         yield EventNote(reason=HANDBACK_OVERDUE, message=message, warning=True)
@@ -91,7 +93,7 @@ def switch_events(snapshot: Snapshot, plan: Plan, written: Object) -> Iterator[E
 
     :param written: the server's answer to the status write; caches do not keep who wrote a field.
     """
-    before = snapshot.stored.scheduled_reason
+    before = snapshot.stored.written.decided_by
     if plan.want == before:
         return
 

@@ -67,7 +67,7 @@ def _history_inputs(
         exists=exists,
         late=late_reason(status),
         ready_changed=host.vacated or ready_changed,
-        deadline=None if _deadline_met_unreported(snapshot) else stored.handback_deadline,
+        deadline=None if _deadline_met_unreported(snapshot) else stored.written.handback_deadline,
         promised=Status(status).handback_deadline,
         renewed=machine is not None and machine.head.uid != stored.machine_uid,
         leaving=exists and _is_leaving(plan),
@@ -77,7 +77,7 @@ def _history_inputs(
         returned=times.returned,
         requested=stored.start_requested,
         watched_for=snapshot.leading_for,
-        stalled=stored.problem_reason == Reason.DELETION_STALLED,
+        stalled=stored.written.progress.reason == Reason.DELETION_STALLED,
         vacated=host.vacated or stored.host.vacated,
         unconfirmed_since=None if latest is None else latest.since,
         silent=latest is not None and latest.silent,
@@ -119,7 +119,7 @@ def _deadline_met_unreported(snapshot: Snapshot) -> bool:
     if stored.host.evidence is None:
         return False
     has_receipt = snapshot.host.vacated or stored.host.vacated
-    return not has_receipt and runs_no_jobs_after(stored.host.evidence, stored.handback_deadline)
+    return not has_receipt and runs_no_jobs_after(stored.host.evidence, stored.written.handback_deadline)
 
 
 def _is_offered(plan: Plan) -> bool:
@@ -145,7 +145,7 @@ def _unwanted_during_outage(snapshot: Snapshot, plan: Plan) -> bool:
     stored = snapshot.stored
     without_deadline = plan.want in _WITHOUT_DEADLINE or (plan.want is Want.INACTIVE and snapshot.spec.handback is None)
     # A booking becomes a reclaim at its start, and that start is a deadline.
-    booked = stored.booked_from is not None and stored.booked_from <= snapshot.now
+    booked = stored.written.booked_from is not None and stored.written.booked_from <= snapshot.now
     if not without_deadline or booked or stored.shutdown_requested is None:
         return False
     # Stored instants are rounded down to the second, so this can be just below zero.
@@ -198,7 +198,7 @@ class HistoryCounters:
         before = record.counted
         record.counted = None
         if before is None:
-            before = snapshot.stored.raw.get("history")
+            before = snapshot.stored.written.history
             if before is None and snapshot.machine is not None:
                 # There is a Machine but no history, so the status was lost. The metrics have counted this period
                 # already.
@@ -214,7 +214,7 @@ class HistoryCounters:
     def note_uncertain_write(self, record: Record, snapshot: Snapshot) -> None:
         """Note a write that failed and may have taken effect: the next status that is read or written tells."""
         if record.counted is None:
-            record.counted = snapshot.stored.raw.get("history") or ({} if snapshot.machine is None else None)
+            record.counted = snapshot.stored.written.history or ({} if snapshot.machine is None else None)
 
     def forget(self, namespace: str) -> None:
         """Remove the series of a namespace without machines."""

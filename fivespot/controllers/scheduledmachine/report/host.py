@@ -16,7 +16,7 @@ from fivespot.api import ConditionType, Reason
 from fivespot.contract.guard import RECEIPT_WAIT
 from fivespot.contract.handback import Handback
 from fivespot.lending.host import Host, HostState, as_unconfirmed, describe_unconfirmed
-from fivespot.lending.host_status import confirmed_uids, read_unconfirmed
+from fivespot.lending.host_status import confirmed_uids
 from fivespot.runtime import Condition
 from fivespot.runtime.objects import rfc3339
 from fivespot.runtime.telemetry import EventNote
@@ -59,7 +59,7 @@ def host_vacated(host: Host, now: datetime, *, wanted: bool) -> Condition | None
 
 def host_events(snapshot: Snapshot) -> Iterator[EventNote]:
     """Yield the events for what has changed since status was last written."""
-    reported = {handback.machine_uid: handback.reason for handback in read_unconfirmed(snapshot.stored.raw)}
+    reported = {handback.machine_uid: handback.reason for handback in snapshot.stored.written.unconfirmed}
     for handback in snapshot.host.unconfirmed:
         if handback.reason == reported.get(handback.machine_uid):
             continue
@@ -74,7 +74,7 @@ def host_events(snapshot: Snapshot) -> Iterator[EventNote]:
         yield EventNote(reason=Reason.HANDBACK_CONFIRMED, message=message, warning=False)
     terms = snapshot.spec.handback
     short_reserve = snapshot.spec.guarded and terms is not None and terms.reserve < _USUAL_RESERVE
-    if short_reserve and snapshot.stored.raw.get("observedGeneration") != snapshot.head.generation:
+    if short_reserve and snapshot.stored.written.observed_generation != snapshot.head.generation:
         message = (
             f"the guard's receipt may take {RECEIPT_WAIT.seconds} s of the reserve, so a hand-back "
             f"may be late: set spec.handback.reserve to {_USUAL_RESERVE.seconds // 60}m or more"

@@ -152,7 +152,7 @@ class MachineMetrics:
     def status_written(self, snapshot: Snapshot, plan: Plan) -> None:
         """Count the changes of a status that was written."""
         self.status_remembered(snapshot, plan)
-        if plan.want is Want.KILLED and snapshot.stored.scheduled_reason != plan.want:
+        if plan.want is Want.KILLED and snapshot.stored.written.decided_by != plan.want:
             self._kills.inc()
 
     def status_remembered(self, snapshot: Snapshot, plan: Plan) -> None:

@@ -20,7 +20,7 @@ from fivespot.history.record import Period, read_history
 from fivespot.history.windows import read_windows
 from fivespot.lending.controls import Want
 from fivespot.lending.problems import Code, Problem, problems_of
-from fivespot.lending.status import Status, read_instant, value_at
+from fivespot.lending.status import Status
 from fivespot.runtime import Condition
 from fivespot.runtime.objects import rfc3339
 
@@ -51,7 +51,7 @@ class _Window(NamedTuple):
 
 def missed_windows(snapshot: Snapshot, plan: Plan) -> MissedWindows:
     """Return the count and the condition once the plan is carried out. An edit of the spec resets the count."""
-    if snapshot.stored.raw.get("observedGeneration") != snapshot.head.generation:
+    if snapshot.stored.written.observed_generation != snapshot.head.generation:
         return MissedWindows()
     stored = _stored_missed_windows(snapshot)
     if _window_ends(snapshot, plan):
@@ -93,7 +93,7 @@ def _is_up(snapshot: Snapshot, plan: Plan) -> bool:
 
 
 def _window_ends(snapshot: Snapshot, plan: Plan) -> bool:
-    return plan.want.down and plan.want.by_schedule and snapshot.stored.scheduled_reason == Want.ACTIVE
+    return plan.want.down and plan.want.by_schedule and snapshot.stored.written.decided_by == Want.ACTIVE
 
 
 def _stored_missed_windows(snapshot: Snapshot) -> MissedWindows:
@@ -101,7 +101,7 @@ def _stored_missed_windows(snapshot: Snapshot) -> MissedWindows:
 
 
 def _stored_window(snapshot: Snapshot) -> _Window | None:
-    history = read_history(snapshot.stored.raw.get("history"))
+    history = read_history(snapshot.stored.written.history)
     if history is None or history.current is None:
         return None
     windows = read_windows(history.windows)
@@ -117,7 +117,7 @@ def _count_ended_window(snapshot: Snapshot, plan: Plan, stored: MissedWindows) -
     joined = period.ready is not None or (snapshot.machine is not None and snapshot.machine.ready)
     if joined and not ends_brief_stay(snapshot, plan):
         return MissedWindows()
-    status = Status(snapshot.stored.raw)
+    status = snapshot.stored.written
     problems = {problem.code: problem for problem in problems_of(status)}
     if joined:
         minutes = period.time_ready(snapshot.now) // timedelta(minutes=1)
@@ -144,7 +144,7 @@ def _condition(reason: Reason, missed: str, cause: str) -> Condition:
 
 def _opening(status: Status) -> datetime | None:
     """Return when the schedule opened. A period begins later than that after a reclaim or a slow removal."""
-    return read_instant(value_at(status.raw, "spotSchedule", "lastTransitionTime")) if status.in_schedule else None
+    return status.schedule_changed if status.in_schedule else None
 
 
 def _unreachability(status: Status) -> str:

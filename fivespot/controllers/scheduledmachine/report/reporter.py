@@ -314,4 +314,4 @@ def _is_retry(snapshot: Snapshot, plan: Plan, new: dict[str, Any]) -> bool:
     if plan.repeated:
         return text_only(old, new)
     recorded = all(old.get(name) == new.get(name) for name in _OWN_DELETION_FIELDS)
-    return recorded and snapshot.stored.problem_reason == Reason.MACHINE_DELETION_FAILED
+    return recorded and snapshot.stored.written.progress.reason == Reason.MACHINE_DELETION_FAILED

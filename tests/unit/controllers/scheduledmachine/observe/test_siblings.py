@@ -20,4 +20,4 @@ from unit.controllers.scheduledmachine.build import at, stored_status
 )
 def test_each_use_of_the_server_is_read_from_its_condition(type_, reason, more, expected):
     conditions = [{"type": type_, "reason": reason, "message": "why"}]
-    assert reported_siblings(stored_status(conditions=conditions, **more)) == expected
+    assert reported_siblings(stored_status(conditions=conditions, **more).written) == expected

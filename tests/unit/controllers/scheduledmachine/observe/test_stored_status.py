@@ -45,7 +45,7 @@ def test_what_this_controller_wrote_is_remembered() -> None:
     assert found.infrastructure == ChildRef(INFRASTRUCTURE.group_kind, NAME, "i-1")
     assert found.shutdown_requested == datetime(2026, 11, 30, 8, 59, tzinfo=UTC)
     assert found.replaced == ReplacementCount(2, datetime(2026, 11, 30, 8, 57, tzinfo=UTC), "m-0")
-    assert found.scheduled_reason == "ScheduleInactive"
+    assert found.written.decided_by == "ScheduleInactive"
 
 
 @pytest.mark.contract("B1.23")
@@ -108,7 +108,7 @@ _FIELDS = ("spotSchedule", "machineRef", "bootstrapRef", "shutdownRequestedTime"
 @given(st.dictionaries(st.sampled_from(_FIELDS), json_values))
 def test_no_status_makes_the_reader_raise(stored: dict[str, Any]) -> None:
     found = read_stored_status({"status": stored})
-    assert isinstance(found.scheduled_reason, str)
+    assert isinstance(found.written.decided_by, str)
     assert found.shutdown_requested is None or found.shutdown_requested.tzinfo is UTC
 
 
