@@ -14,14 +14,14 @@ from datetime import datetime, timedelta
 from enum import IntEnum, StrEnum
 from typing import Final, NamedTuple
 
-from fivespot.api import ConditionType, Phase, Reason
-from fivespot.api.names import CapacityCondition, CapacityPhase
+from fivespot.api import ConditionType, Reason
+from fivespot.api.names import CapacityCondition
 from fivespot.contract.late import HANDBACK_OVERDUE, HELD_PAST_CLOSE, NODE_LOST, NOT_READY_IN_TIME, TEARDOWN_OVERDUE
 from fivespot.contract.reclaim import Reclaim
 from fivespot.runtime.objects import rfc3339
 
 from .bookings import first_booking
-from .controls import CAUSES, Want
+from .controls import CAUSES
 from .deadline import NO_DEADLINE, Deadline, DeadlineState, reported_deadline
 from .host_status import HostStatus
 from .problems import (
@@ -36,7 +36,8 @@ from .problems import (
     problems_of_set,
 )
 from .silence import describe_teardown, guard_meets_deadline, runs_no_jobs_after, teardown_due
-from .status import HostCounts, Status, value_at
+from .state import State, state_of
+from .status import Status
 
 REPORT_TIMEOUT: Final = timedelta(seconds=60)
 """The time that a working controller may take to report a change."""
@@ -57,20 +58,6 @@ _FAIL_CREATION: Final = (
     Reason.ADDRESS_SHARED,
 )
 """The reasons of ``Launchable`` that a wanted machine also reports as a failed creation."""
-_PHASES: Final = frozenset({*Phase, *CapacityPhase})
-
-
-class State(StrEnum):
-    """Where the server is, whatever is wrong with it."""
-
-    UNKNOWN = "unknown"
-    """No controller has reported, or the controller cannot read the Machine or the target."""
-    DOWN = "down"
-    STARTING = "starting"
-    UP = "up"
-    GRACE = "grace"
-    DRAINING = "draining"
-    """It is on its way back: draining, being torn down, or still running after that."""
 
 
 class Grade(IntEnum):
@@ -350,12 +337,7 @@ def health_of(status: Status, generation: int) -> Health:
     wanted = status.condition(ConditionType.SCHEDULED).is_true if counts is None else counts.wanted > 0
     # A capacity is Ready once its number is written, and Reconciling until its replicas are there.
     settled = status.condition(ConditionType.READY).is_true and not status.condition(ConditionType.RECONCILING).is_true
-    if status.phase not in _PHASES or Code.UNREADABLE in codes:
-        state = State.UNKNOWN
-    elif counts is not None:
-        state = _state_of_set(status, counts)
-    else:
-        state = _state(status, wanted=wanted, held=Code.HELD in codes)
+    state = state_of(status)
     grade = _grade(status, codes, settled=settled) if current else Grade.CHANGING
     awaited = _expected_updates(status, codes, state) if current else Awaited()
     to_hand_back = status.has_objects or status.condition(CapacityCondition.HANDBACK_COMPLETE).is_false
@@ -415,45 +397,6 @@ def _expected_updates(status: Status, codes: set[Code], state: State) -> Awaited
     ):
         verdict = True
     return Awaited(follows, verdict if follows else None, status.next_cleanup if state is State.GRACE else None)
-
-
-def _state(status: Status, *, wanted: bool, held: bool) -> State:
-    phase, late = status.phase, status.condition(ConditionType.LATE)
-    leaving = phase in (Phase.SHUTTING_DOWN, Phase.EMERGENCY_REMOVE)
-    if leaving and status.next_cleanup is not None:
-        return State.GRACE
-    # Under a hold the phase says where the machine is to go, but nothing drains or starts it.
-    if status.ready and (held or not leaving):
-        awaits_replicas = status.target is not None and status.start_requested is not None
-        return State.STARTING if awaits_replicas else State.UP
-    if not wanted and _keeps_replicas(status):
-        return State.UP
-    # A Node can outlive all objects of its machine, and then only Late tells.
-    overdue = late.is_true and late.reason == HANDBACK_OVERDUE
-    remains = status.has_objects or overdue or status.condition(CapacityCondition.HANDBACK_COMPLETE).is_false
-    if held and not remains and status.message_reason != Reason.WAITING_FOR_SERVER:
-        return State.DOWN
-    if leaving or (remains and not wanted):
-        return State.DRAINING
-    return State.STARTING if wanted else State.DOWN
-
-
-def _keeps_replicas(status: Status) -> bool:
-    """Whether a capacity leaves its target at a lent size, because its schedule has never given a verdict."""
-    if status.target is None or status.condition(CapacityCondition.HANDBACK_COMPLETE):
-        return False
-    period = value_at(status.history, "current")
-    lent_before = period is not None and value_at(period, "unwanted") is None
-    found_running = status.number("writtenValue") is None and bool(status.target.in_use or status.target.ready)
-    return status.decided_by == Want.INACTIVE and (lent_before or found_running)
-
-
-def _state_of_set(status: Status, counts: HostCounts) -> State:
-    if counts.wanted:
-        return State.UP if counts.ready == counts.wanted else State.STARTING
-    if status.reason == Reason.GRACE_PERIOD_ACTIVE:
-        return State.GRACE
-    return State.DRAINING if counts.late or status.reason == Reason.HOSTS_CHANGING else State.DOWN
 
 
 def _grade(status: Status, codes: set[Code], *, settled: bool) -> Grade:

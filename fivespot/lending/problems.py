@@ -115,14 +115,12 @@ class Problem(NamedTuple):
 
 def problems_of(status: Status) -> Iterator[Problem]:
     """Yield the problems of a machine or a capacity, the most urgent first."""
-    ready, late = status.condition(ConditionType.READY), status.condition(ConditionType.LATE)
+    late = status.condition(ConditionType.LATE)
     if late.is_true:
         yield _from(Code.LATE, late)
     yield from _failure(status)
-    if (machine := status.condition(ConditionType.MACHINE_READY)).status == "Unknown":
-        yield _from(Code.UNREADABLE, machine)
-    elif ready.reason == CapacityReason.TARGET_UNREACHABLE:
-        yield _from(Code.UNREADABLE, ready)
+    if (cause := unreadable(status)) is not None:
+        yield _from(Code.UNREADABLE, cause)
     if (resolved := status.condition(ConditionType.SPOT_SCHEDULE_RESOLVED)) and not resolved.is_true:
         yield _from(Code.NO_VERDICT, resolved)
     launch = status.condition(ConditionType.LAUNCHABLE)
@@ -143,6 +141,14 @@ def problems_of(status: Status) -> Iterator[Problem]:
     if dropped:
         yield _from(Code.UNKNOWN_FIELDS, launch)
     yield from _waits(status)
+
+
+def unreadable(status: Status) -> StatedCondition | None:
+    """Return the condition which says that the controller cannot read the Machine or the target."""
+    if (machine := status.condition(ConditionType.MACHINE_READY)).status == "Unknown":
+        return machine
+    ready = status.condition(ConditionType.READY)
+    return ready if ready.reason == CapacityReason.TARGET_UNREACHABLE else None
 
 
 def _waits(status: Status) -> Iterator[Problem]:

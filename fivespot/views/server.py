@@ -16,12 +16,13 @@ from fivespot.api import Reason
 from fivespot.contract.late import HANDBACK_OVERDUE, NODE_LOST, NOT_READY_IN_TIME
 from fivespot.lending.controls import Want
 from fivespot.lending.deadline import booking_terms
-from fivespot.lending.health import REPORT_TIMEOUT, Health, State, with_missed_booking
+from fivespot.lending.health import REPORT_TIMEOUT, Health, with_missed_booking
 from fivespot.lending.host_status import LentServer
 from fivespot.lending.inputs import LendingInputs
 from fivespot.lending.kinds import MACHINES, LendableKind
 from fivespot.lending.problems import Code, Problem, cannot_scale
 from fivespot.lending.silence import heard_stop_times
+from fivespot.lending.state import State
 from fivespot.lending.status import Status
 from fivespot.views.blockers import (
     IDLE,

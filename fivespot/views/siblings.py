@@ -5,10 +5,11 @@ from __future__ import annotations
 from typing import NamedTuple
 
 from fivespot.api import Reason
-from fivespot.lending.health import Health, State
+from fivespot.lending.health import Health
 from fivespot.lending.host import describe_unconfirmed
 from fivespot.lending.problems import Code, Problem
 from fivespot.lending.server_view import ServerBinding, Servers
+from fivespot.lending.state import State
 from fivespot.runtime import Key, Object
 
 

@@ -11,8 +11,9 @@ from typing import Final
 from fivespot.api import ConditionType, Reason
 from fivespot.contract import PROVIDER_NOT_READY
 from fivespot.lending.controls import Want
-from fivespot.lending.health import Health, State
+from fivespot.lending.health import Health
 from fivespot.lending.problems import Code
+from fivespot.lending.state import State
 
 from .alerts import missing_deadline, teardown_topic
 from .notification_log import LOST_FOR_DAYS, NO_DEADLINE, AlertState, NotificationKind

@@ -9,10 +9,11 @@ from typing import Final, Protocol
 from fivespot.api import ConditionType
 from fivespot.contract.late import HELD_PAST_CLOSE
 from fivespot.lending.causes import CauseKeys
-from fivespot.lending.health import NOT_UP, REPORT_TIMEOUT, State
+from fivespot.lending.health import NOT_UP, REPORT_TIMEOUT
 from fivespot.lending.inputs import last_edit
 from fivespot.lending.kinds import MACHINES, Children, LendableKind
 from fivespot.lending.problems import Code, Problem, Severity, describe_risk
+from fivespot.lending.state import State
 from fivespot.lending.status import Status
 from fivespot.providers.registry import SHIPPED
 from fivespot.runtime import Object, Resource

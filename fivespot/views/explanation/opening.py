@@ -14,8 +14,9 @@ from fivespot.api import ConditionType, Reason
 from fivespot.contract.late import HELD_PAST_CLOSE, NODE_LOST, NOT_READY_IN_TIME, TEARDOWN_OVERDUE
 from fivespot.history.record import read_history
 from fivespot.lending.controls import Want
-from fivespot.lending.health import Health, State
+from fivespot.lending.health import Health
 from fivespot.lending.problems import Code, Problem
+from fivespot.lending.state import State
 from fivespot.lending.status import Status
 from fivespot.views.blockers import IDLE, NO_MANAGER, Blocker
 from fivespot.views.explanation.circumstances import Circumstances

@@ -6,8 +6,9 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from fivespot.lending.health import REPORT_TIMEOUT, Announced, Grade, OutOfDateReason, State, health_of
+from fivespot.lending.health import REPORT_TIMEOUT, Announced, Grade, OutOfDateReason, health_of
 from fivespot.lending.problems import Code
+from fivespot.lending.state import State
 from fivespot.lending.status import Status
 
 MACHINE = {"machineRef": {"name": "web"}}

@@ -8,9 +8,9 @@ import pytest
 from fivespot.api import scheduledcapacity, scheduledmachineset
 from fivespot.cli.shared.board.view import _MARKS, _mark
 from fivespot.controllers.scheduledmachineset.member import read_member
-from fivespot.lending.health import State
 from fivespot.lending.kinds import CAPACITIES, LENDABLE, MACHINES, SETS
 from fivespot.lending.problems import Code
+from fivespot.lending.state import State
 from fivespot.runtime import Key
 from fivespot.testing.faults import Fail, Rule
 from fivespot.views.blockers import NOTHING_KNOWN

@@ -13,8 +13,8 @@ from typing import Final
 from fivespot.cli.shared.board.model import Board
 from fivespot.contract.reclaim import Reclaim
 from fivespot.controllers.scheduledmachineset import SETS
-from fivespot.lending.health import State
 from fivespot.lending.kinds import SCHEDULED_MACHINES
+from fivespot.lending.state import State
 from fivespot.runtime import Resource
 from fivespot.testing.clusterapi import SimulatedHosts
 from fivespot.views.summaries import LendingSummary

@@ -387,3 +387,19 @@ BLOCKED = Siblings(TakenBack("taken back", by="web-2"))
 def test_an_optional_field_is_shown_exactly_while_it_applies(given, shown):
     _, stored = judged(snapshot(**({"machine": ready_machine()} | given)))
     assert {field: stored.get(field) for field in shown} == shown
+
+
+@pytest.mark.contract("B4.10")
+@pytest.mark.parametrize(
+    ("resolution", "found", "state"),
+    [
+        (DOWN, None, "down"),
+        (UP, machine(), "starting"),
+        (UP, ready_machine(), "up"),
+        (DOWN, ready_machine(), "grace"),
+        (DOWN, machine(deleting=True), "draining"),
+    ],
+)
+def test_status_says_where_the_server_is(resolution: Any, found: Any, state: str) -> None:
+    stored = stored_status(machineRef=machine_ref()) if found else stored_status()
+    assert judged(snapshot(resolution, machine=found, stored=stored))[1]["state"] == state

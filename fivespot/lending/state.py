@@ -1,0 +1,84 @@
+"""Where a server is, whatever is wrong with it. Pure.
+
+The machine controller publishes that as ``status.state``. Sets, capacities and releases up to 0.11 do not, so their
+readers apply the same rule to the other fields of status.
+"""
+
+from __future__ import annotations
+
+from enum import StrEnum
+from typing import Final
+
+from fivespot.api import ConditionType, Phase, Reason
+from fivespot.api.names import CapacityCondition, CapacityPhase
+from fivespot.contract.late import HANDBACK_OVERDUE
+
+from .controls import Want
+from .problems import unreadable
+from .status import HostCounts, Status, value_at
+
+
+class State(StrEnum):
+    """The values of ``status.state``."""
+
+    UNKNOWN = "unknown"
+    """No controller has reported, or the controller cannot read the Machine or the target."""
+    DOWN = "down"
+    STARTING = "starting"
+    UP = "up"
+    GRACE = "grace"
+    DRAINING = "draining"
+    """It is on its way back: draining, being torn down, or still running after that."""
+
+
+_STATES: Final = {state.value: state for state in State}
+_PHASES: Final = frozenset({*Phase, *CapacityPhase})
+
+
+def state_of(status: Status) -> State:
+    """Return the state that a status has, or else the one that follows from its other fields."""
+    if (published := _STATES.get(status.state)) is not None:
+        return published
+    if status.phase not in _PHASES or unreadable(status):
+        return State.UNKNOWN
+    return _state(status) if (counts := status.counts) is None else _state_of_set(status, counts)
+
+
+def _state(status: Status) -> State:
+    wanted = status.condition(ConditionType.SCHEDULED).is_true
+    held = status.condition(ConditionType.PAUSED).is_true or status.reason == Reason.STOPPED
+    leaving = status.phase in (Phase.SHUTTING_DOWN, Phase.EMERGENCY_REMOVE)
+    if leaving and status.next_cleanup is not None:
+        return State.GRACE
+    # Under a hold the phase says where the machine is to go, but nothing drains or starts it.
+    if status.ready and (held or not leaving):
+        awaits_replicas = status.target is not None and status.start_requested is not None
+        return State.STARTING if awaits_replicas else State.UP
+    if not wanted and _keeps_replicas(status):
+        return State.UP
+    # A Node can outlive all objects of its machine, and then only Late tells.
+    overdue = status.late_reason == HANDBACK_OVERDUE
+    remains = status.has_objects or overdue or status.condition(CapacityCondition.HANDBACK_COMPLETE).is_false
+    if held and not remains and status.message_reason != Reason.WAITING_FOR_SERVER:
+        return State.DOWN
+    if leaving or (remains and not wanted):
+        return State.DRAINING
+    return State.STARTING if wanted else State.DOWN
+
+
+def _keeps_replicas(status: Status) -> bool:
+    """Whether a capacity leaves its target at a lent size, because its schedule has never given a verdict."""
+    if status.target is None or status.condition(CapacityCondition.HANDBACK_COMPLETE):
+        return False
+    period = value_at(status.history, "current")
+    lent_before = period is not None and value_at(period, "unwanted") is None
+    found_running = status.number("writtenValue") is None and bool(status.target.in_use or status.target.ready)
+    return status.decided_by == Want.INACTIVE and (lent_before or found_running)
+
+
+def _state_of_set(status: Status, counts: HostCounts) -> State:
+    if counts.wanted:
+        return State.UP if counts.ready == counts.wanted else State.STARTING
+    if status.reason == Reason.GRACE_PERIOD_ACTIVE:
+        return State.GRACE
+    return State.DRAINING if counts.late or status.reason == Reason.HOSTS_CHANGING else State.DOWN
