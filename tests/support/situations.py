@@ -114,7 +114,7 @@ SITUATIONS = {
         finally_=[condition(type_, "Unknown", "ProviderUnreadable") for type_ in ("Ready", "SpotScheduleResolved")]
     ),
     "machines-unreadable": machine(
-        finally_=[{"status": {"ready": None}}]
+        finally_=[{"status": {"ready": None, "state": "unknown"}}]
         + [condition(type_, "Unknown", "MachineUnreadable") for type_ in ("Ready", "MachineReady")]
     ),
     "at-risk": machine(finally_=[condition("Late", "False", "HandbackAtRisk")]),
@@ -123,7 +123,7 @@ SITUATIONS = {
     "node-returned": machine(
         CLOSE,
         finally_=[
-            {"status": {"lastNode": NAME}},
+            {"status": {"lastNode": NAME, "state": "draining"}},
             REACHABLE,
             condition("NodeReturned", "True", "KubeletRunning"),
             condition("Late", "True", "HandbackOverdue"),

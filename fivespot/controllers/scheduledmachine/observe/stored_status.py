@@ -28,7 +28,6 @@ from fivespot.runtime.objects import group_of, replace
 
 MISSED_REASONS: Final = (Reason.MISSED_ONCE, Reason.MISSED_TWICE, Reason.MISSED_REPEATEDLY)
 """The reasons of condition StartMissed after one, two, and three or more missed windows."""
-_NO_STATUS: Final = Status(None)
 
 
 class ReplacementCount(msgspec.Struct, frozen=True):
@@ -62,7 +61,7 @@ class StoredStatus(msgspec.Struct, frozen=True):
     :param host: what is known of the physical server, such as whether its Pods have stopped.
     """
 
-    written: Status = _NO_STATUS
+    written: Status = msgspec.field(default_factory=lambda: Status(None))
     phase: str = ""
     schedule: HeldVerdict | None = None
     reference_changed: datetime | None = None

@@ -103,6 +103,15 @@ def told(reason: str, message: str = "as told", *, stalled: bool = True, **statu
     }
 
 
+def report(server: Server, reason: str, message: str = "as told", *, stalled: bool = False, **status: Any) -> None:
+    """Store a current report, in which the controller tells of an obstacle that only it knows."""
+    obstacle = told(reason, message, stalled=stalled)["conditions"]
+    found = judged(server).dry_run.raw
+    others = [each for each in found["conditions"] if each["type"] not in ("Ready", "Reconciling")]
+    kept = {name: value for name, value in found.items() if name not in ("machineDeletionTime", "state")}
+    own(server, status={**kept, "message": message, "conditions": [*obstacle, *others], **status})
+
+
 def test_it_reads_what_the_controller_would_look_at_and_nothing_else(server: Server) -> None:
     machine(server)
     found = judged(server)
@@ -177,7 +186,7 @@ def test_a_question_that_may_not_be_asked_leaves_it_open(server: Server) -> None
 
 def test_a_refusal_that_was_reported_stands_until_it_is_tried_again(server: Server) -> None:
     words, refusal = "in any words", {"code": "MissingRight", "verb": "create", "resource": MACHINES}
-    own(server, status={**told("MachineCreationFailed", words), "refusal": refusal})
+    report(server, "MachineCreationFailed", words, stalled=True, phase="Error", refusal=refusal)
     found = explained(server)
     assert (found.phase, found.message, found.due) == ("Error", words, ())
     assert found.reported is None
@@ -219,7 +228,7 @@ def test_the_backoff_of_the_administrator_is_reported(server: Server) -> None:
     server.put(SCHEDULES, named("hours", spec={}, status={"active": False}))
     shutdown = {"phase": "ShuttingDown", "shutdownRequestedTime": "2026-11-30T08:00:00Z"}
     shutdown["nextCleanup"] = "2026-11-30T09:07:00Z"
-    own(server, status={**told("DeletionRateLimited", stalled=False), **shutdown})
+    report(server, "DeletionRateLimited", **shutdown)
     found = explained(server)
     assert (found.reason, found.due) == ("DeletionRateLimited", ())
     assert found.next[0].what == "the rate limit on deletions allows this one to begin"
@@ -247,7 +256,7 @@ def test_a_stop_of_everything_is_reported_with_the_command_that_ends_it(server: 
 
 @pytest.mark.parametrize("reason", ["ActivationRateLimited", "NamespaceLimitReached", "AdmissionPolicyMissing"])
 def test_what_an_administrator_holds_back_is_reported(server: Server, reason: str) -> None:
-    own(server, status={**told(reason, "later", stalled=False), "phase": "Pending"})
+    report(server, reason, "later", phase="Pending")
     found = explained(server)
     assert (found.phase, found.reason, found.message, found.due) == ("Pending", reason, "later", ())
     assert "it is lent as soon as the administrator's limits allow it" in [each.what for each in found.next]
@@ -305,6 +314,24 @@ def test_what_decides_and_cannot_be_read_leaves_it_open(server: Server, what: st
     found = explained(server)
     assert found.settled is Settled.CANNOT_TELL
     assert f"kubectl auth can-i get {what} -n {NAMESPACE}" in [remedy.command for remedy in found.remedies]
+
+
+@pytest.mark.parametrize("what", [SCHEDULES, MACHINES])
+def test_a_current_report_answers_where_the_user_may_read_less(server: Server, what: str) -> None:
+    machine(server)
+    own(server, status=dict(judged(server).dry_run.raw))
+    server.denied.add(("get", what))
+    found = explained(server)
+    assert (found.settled, found.up, found.node, found.remedies) == (Settled.AS_WANTED, True, "node-1", ())
+
+
+def test_the_dry_run_answers_until_the_controller_has_reported_on_a_change(server: Server) -> None:
+    machine(server)
+    own(server, status=dict(judged(server).dry_run.raw))
+    assert judged(server).is_current
+    server.put(SCHEDULES, named("hours", spec={}, status={"active": False}))
+    found = explained(server)
+    assert (found.phase, found.reported is not None) == ("ShuttingDown", True)
 
 
 def test_what_does_not_decide_need_not_be_read(server: Server) -> None:

@@ -8,13 +8,13 @@ import pytest
 
 from fivespot.contract import Display, Resolved, Unresolved
 from fivespot.contract.handback import Handback
-from fivespot.controllers.scheduledmachine import read_handback
 from fivespot.controllers.scheduledmachine.decide.announce import first_labels
 from fivespot.controllers.scheduledmachine.decide.plan import CreateChildren, DeleteMachine
 from fivespot.controllers.scheduledmachine.observe.booking import Booking
 from fivespot.controllers.scheduledmachine.report.events import status_events
 from fivespot.lending.controls import Want
 from fivespot.lending.deadline import DeadlineCause, reported_deadline
+from fivespot.lending.inputs import read_handback
 from fivespot.lending.status import Status
 from fivespot.runtime.objects import replace
 from unit.controllers.scheduledmachine.build import (

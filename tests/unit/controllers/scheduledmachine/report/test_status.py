@@ -142,6 +142,7 @@ def test_fields_are_cleared_when_they_are_no_longer_true() -> None:
     stored = build_status(s, decide(s))
     assert set(stored) == {
         "phase",
+        "state",
         "message",
         "observedGeneration",
         "inSchedule",
