@@ -22,6 +22,10 @@ def test_no_view_says_anything_untrue(seed):
     TruthDay(seed).play()
 
 
+def _undisturbed(seed):
+    return TruthDay(seed, Story(seed, disturbed=False))
+
+
 RARE_SITUATIONS = {
     1334: "a hand-back is not confirmed, and the server is still cut off",
     200396: "a start is late because it waited for its server",
@@ -60,7 +64,7 @@ RARE_SITUATIONS = {
 @pytest.mark.costly
 @pytest.mark.parametrize("seed", RARE_SITUATIONS, ids=RARE_SITUATIONS.get)
 def test_no_view_says_anything_untrue_after_a_rare_coincidence(seed):
-    TruthDay(seed).play()
+    _undisturbed(seed).play()
 
 
 @pytest.mark.costly
@@ -70,7 +74,7 @@ def test_nothing_is_promised_after_cluster_api_has_stopped_in_a_drain_and_no_lea
         pass
 
     monkeypatch.setattr(Site, "renew_leases", renew_none)
-    story, stop = Story(1), datetime(2027, 2, 10, 6, 55, tzinfo=ZONE)
+    story, stop = Story(1, disturbed=False), datetime(2027, 2, 10, 6, 55, tzinfo=ZONE)
     story.terms, story.busy, story.owner, story.follows = "deadline", True, owner, False
     story.outage, story.asked = Event(stop, CLUSTER_API_DOWN, stop), stop + 30 * MINUTE
     story.acts = [Event(stop, "booking", stop.replace(hour=18), stop.replace(hour=21))] * booked
@@ -105,7 +109,7 @@ MUTANTS = {
 @pytest.mark.parametrize("mutant", MUTANTS)
 def test_the_judge_notices_a_view_that_is_wrong(mutant, monkeypatch):
     seed, mutate = MUTANTS[mutant]
-    TruthDay(seed).play()
+    _undisturbed(seed).play()
     mutate(monkeypatch)
     with pytest.raises(AssertionError, match="UNTRUE"):
-        TruthDay(seed).play()
+        _undisturbed(seed).play()

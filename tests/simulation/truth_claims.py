@@ -9,7 +9,7 @@ from fivespot.views.blockers import Blocker
 from fivespot.views.facts import Claim
 from fivespot.views.server import Word
 
-from .truth_plan import BYSTANDER, CLUSTER_API_DOWN, MANAGER_DOWN, OF_SERVER, RECLAIMS
+from .truth_plan import BYSTANDER, CLUSTER_API_DOWN, MANAGER_DOWN, OF_SERVER, PROVIDER_DOWN, RECLAIMS, REQUESTS_FAIL
 from .truth_record import EARLY, JOIN, SLACK, STEP, Reader
 
 HEDGE = "a hedge, although"
@@ -263,7 +263,8 @@ def _blames_duplicate(judge, _):
 
 BLOCKERS = {
     Blocker.MANAGER: _blames(MANAGER_DOWN),
-    Blocker.SCHEDULE: _blames(MANAGER_DOWN),
+    Blocker.SCHEDULE: _blames(MANAGER_DOWN, PROVIDER_DOWN),
+    Blocker.API_SERVER: _blames(REQUESTS_FAIL),
     Blocker.CLUSTER_API: _blames_cluster_api,
     Blocker.SERVER: _blames_server,
     Blocker.DUPLICATE: _blames_duplicate,

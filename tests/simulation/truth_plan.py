@@ -22,6 +22,10 @@ ACTS = (*TIMED, "kill switch", "disable", "remove", "hours", "duplicate")
 MANAGER_DOWN, CLUSTER_API_DOWN = "manager down", "Cluster API down"
 OF_SERVER = ("cut off", "sshd down")
 OUTAGES = (MANAGER_DOWN, CLUSTER_API_DOWN, *OF_SERVER)
+REQUESTS_FAIL, PROVIDER_DOWN = "requests fail", "provider down"
+"""No Machine can be created or deleted, as with a dead webhook; the provider below the composite writes no status."""
+DELETION = "deletion"
+"""The act of somebody else who deletes the host's Machine."""
 
 _EVENINGS = tuple(datetime(2027, 2, day, tzinfo=ZONE) for day in (9, 9, 9, 12, 14))
 """Mostly a Tuesday, else a Friday or a Sunday."""
@@ -53,9 +57,11 @@ class Story:
     :ivar is_brief: the edit of the hours leaves only three minutes from 19:00, instead of ``new_hours``.
     :ivar owner: the person who asks has only the owner's role.
     :ivar follows: that person does what `why` advises. Otherwise nobody acts after the question.
+    :param disturbed: requests may fail, a Machine may be deleted, or a provider may stop. That is drawn apart, so that
+        without it a seed stands for the same situation.
     """
 
-    def __init__(self, seed):
+    def __init__(self, seed, *, disturbed=True):
         draw = Random(seed)
         self.seed = seed
         self.busy = draw.random() < 0.6
@@ -75,6 +81,18 @@ class Story:
         if seed % 10 == 9:
             self._change_the_evening(draw)
         self.outage = self._draw_outage(draw) if draw.random() < 0.55 else None
+        if disturbed:
+            self._disturb(Random(f"disturbance {seed}"))
+
+    def _disturb(self, draw):
+        what = draw.choices((None, REQUESTS_FAIL, DELETION, PROVIDER_DOWN), (4, 1, 1, 1))[0]
+        if what == DELETION:
+            self.acts = sorted([*self.acts, self._draw_act(draw, what)])
+        elif what is not None:
+            self.outage = self._draw_outage(draw)._replace(what=what)
+        if what == PROVIDER_DOWN:
+            self.exchange, self.is_brief = True, False
+            self.acts = [act for act in self.acts if act.what != "hours"]
 
     def _change_the_evening(self, draw):
         """Ask around an opening that has been cancelled, or whose window has been cut to a few minutes."""
@@ -135,9 +153,13 @@ class Story:
             return time.weekday() <= 4 and time.hour == 19 and time.minute * MINUTE < _BRIEF
         opens, closes = self.new_hours if self.has("hours", time=time) else (19, 7)
         if self.exchange:
-            return time.weekday() > 4 or not closes <= time.hour < opens
+            return not self.is_in_session(time)
         evening = time if time.hour >= opens else time - timedelta(days=1)
         return evening.weekday() <= 4 and not closes <= time.hour < opens
+
+    def is_in_session(self, time):
+        """Whether the exchange is open, with its margins."""
+        return time.weekday() <= 4 and 7 <= time.hour < 19
 
     def is_replaced(self, act, time):
         """Whether an act is a reclaim that a second one has replaced by a time."""

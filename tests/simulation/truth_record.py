@@ -9,7 +9,19 @@ from datetime import timedelta
 from enum import Enum, auto
 from itertools import groupby
 
-from .truth_plan import BYSTANDER, CLUSTER_API_DOWN, HOST, MANAGER_DOWN, MINUTE, OF_SERVER, RECLAIMS, TIMED
+from .truth_plan import (
+    BYSTANDER,
+    CLUSTER_API_DOWN,
+    DELETION,
+    HOST,
+    MANAGER_DOWN,
+    MINUTE,
+    OF_SERVER,
+    PROVIDER_DOWN,
+    RECLAIMS,
+    REQUESTS_FAIL,
+    TIMED,
+)
 
 STEP = timedelta(seconds=15)
 """Between two looks at the servers while something happens."""
@@ -187,6 +199,8 @@ class Judge:
         own = [act for act in self.story.acts if self._concerns_host(act) and act.at <= self.asked]
         if any(act.what in ("hold", "short reclaim") and self.asked < act.end + EARLY for act in own):
             return True
+        if any(act.what == DELETION and self.asked < act.at + EARLY for act in own):
+            return True
         # An order may leave too little time for its deadline.
         sudden = [act for act in own if act.what in ("booking", "hours") or act.what.startswith("override")]
         return any(self.asked < act.at + EARLY and self.unwanted(act.at + EARLY) is None for act in sudden)
@@ -208,6 +222,10 @@ class Judge:
             return not (self._node_was_silent() or self._is_stuck("joins"))
         if outage.end <= self.asked:
             return False
+        if outage.what == REQUESTS_FAIL:
+            return not self._wish_is_ignored()
+        if outage.what == PROVIDER_DOWN:
+            return self.reader is Reader.TABLE or not self.session_was_missed()
         if self.reader is Reader.OPERATOR:
             # The Lease tells.
             return self.asked < outage.at + TRACE
@@ -217,6 +235,11 @@ class Judge:
         if self.reader is Reader.TABLE:
             return not self._is_stuck("joins", "leaves")
         return not (self._is_stuck("untouched") or self._is_stuck("joins", "leaves", time=OVERDUE))
+
+    def session_was_missed(self):
+        """Whether the exchange's session was to begin or end during the outage, long enough ago to tell."""
+        due = self.asked - TRACE
+        return self.outage.at < due and self.story.is_in_session(self.outage.at) != self.story.is_in_session(due)
 
     def _node_was_silent(self):
         return any({"silent", "Node"} <= seen for _, seen in self.record.between(self.outage.at + LAG, self.asked))
@@ -238,7 +261,9 @@ class Judge:
             return True
         # An order that is over, or that an earlier one outranks, changes nothing in the object's status.
         earlier = [
-            act for act in self.story.acts if act.at <= self.outage.at and act.what not in ("hours", "duplicate")
+            act
+            for act in self.story.acts
+            if act.at <= self.outage.at and act.what not in ("hours", "duplicate", DELETION)
         ]
         visible = [act for act in ignored if act.what not in TIMED or (self.asked < act.end and not earlier)]
-        return self.host == HOST and any(act.what != "duplicate" for act in visible)
+        return self.host == HOST and any(act.what not in ("duplicate", DELETION) for act in visible)

@@ -4,11 +4,23 @@ from __future__ import annotations
 
 from fivespot.views.explanation.brief import brief
 
-from .truth_plan import CLUSTER_API_DOWN, COPY, HOST, MANAGER_DOWN, MINUTE, OF_SERVER, Event
+from .truth_plan import (
+    CLUSTER_API_DOWN,
+    COPY,
+    HOST,
+    MANAGER_DOWN,
+    MINUTE,
+    OF_SERVER,
+    PROVIDER_DOWN,
+    REQUESTS_FAIL,
+    Event,
+)
 from .truth_views import why
 
 _LEADS_TO = {
-    "CheckManager": (MANAGER_DOWN,),
+    "CheckManager": (MANAGER_DOWN, PROVIDER_DOWN),
+    "CheckAPIServer": (REQUESTS_FAIL,),
+    "ExplainSchedule": (PROVIDER_DOWN,),
     "CheckClusterAPI": (CLUSTER_API_DOWN,),
     **dict.fromkeys(("CheckServer", "DescribeMachine", "DescribeChild", "RepairChild", "RepairStart"), OF_SERVER),
     "ConfirmHandback": OF_SERVER,

@@ -32,7 +32,7 @@ from fivespot.testing.cluster.transport import ServerTransport
 from fivespot.testing.clusterapi import KindFamily, SimulatedHosts
 from fivespot.testing.clusterapi.core import MACHINES
 from fivespot.testing.clusterapi.workload import NODES, PODS
-from fivespot.testing.faults import RequestInfo
+from fivespot.testing.faults import Fail, RequestInfo, Rule
 from fivespot.testing.system import EmbeddedSystem
 from fivespot.ui import TokenViewers, UiSettings, WebUi
 from fivespot.views.leaders import CLUSTER_API_LEASE, MANAGER_LEASE
@@ -41,7 +41,17 @@ from support.rare_timers import RARE_CLOCK_CHECKS
 from support.shipped_roles import allow_viewing
 
 from .optional_fields import as_written
-from .truth_plan import ADDRESSES, CLUSTER_API_DOWN, COPY, HOST, MANAGER_DOWN, ZONE
+from .truth_plan import (
+    ADDRESSES,
+    CLUSTER_API_DOWN,
+    COPY,
+    DELETION,
+    HOST,
+    MANAGER_DOWN,
+    PROVIDER_DOWN,
+    REQUESTS_FAIL,
+    ZONE,
+)
 
 _FAMILY = KindFamily("Remote", remote=True, bootstrap_kind="KubeadmConfig")
 _HOURS, _MARKETS, _COMPOSITES = map(
@@ -52,6 +62,10 @@ _XETRA = {"exchange": "XETR", "leadTime": "2h", "lagTime": "1h15m"}
 _BRIEF_HOURS = {"windows": [{"days": ["mon-fri"], "start": "19:00", "end": "19:03"}]}
 _TIMINGS = replace(RARE_CLOCK_CHECKS, max_requeue_delay=3600.0)
 _LEASES = {MANAGER_DOWN: MANAGER_LEASE, CLUSTER_API_DOWN: CLUSTER_API_LEASE}
+_FAULTS = {
+    REQUESTS_FAIL: [Rule(Fail(500), verb=verb, resource=MACHINES.plural) for verb in ("create", "delete")],
+    PROVIDER_DOWN: [Rule(Fail(500), resource=f"{_MARKETS.plural}/status")],
+}
 
 
 @cache
@@ -147,6 +161,8 @@ class Site:
     async def stop(self, outage):
         if outage in self._running:
             await self._running.pop(outage).kill()
+        elif outage in _FAULTS:
+            self.cluster.faults.add(*_FAULTS[outage])
         else:
             self.server(HOST).fail(outage)
 
@@ -156,6 +172,9 @@ class Site:
             manager = self.system.manager(timings=_TIMINGS)
         elif outage == CLUSTER_API_DOWN:
             manager = self.cluster.manager(name="cluster-api", setup=self.system._add_cluster_api)
+        elif outage in _FAULTS:
+            self.cluster.faults.clear()
+            return
         else:
             self.server(HOST).recover()
             return
@@ -173,6 +192,11 @@ class Site:
             await self.list_hosts([*self.hosts, COPY] if act.what == "duplicate" else self.hosts[1:])
         elif HOST not in await self.machine_names():
             self.story.acts.remove(act)
+        elif act.what == DELETION:
+            if (machine := self._machines.get(Key("default", HOST))) is None:
+                self.story.acts.remove(act)
+            else:
+                await self.client.delete(MACHINES, machine.key, uid=machine.head.uid)
         elif act.what in ("kill switch", "disable"):
             await self._edit(
                 SCHEDULED_MACHINES, HOST, {"enabled": False} if act.what == "disable" else {"killSwitch": True}

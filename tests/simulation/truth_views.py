@@ -29,7 +29,7 @@ from support.targets import TABLE
 
 from . import truth_claims as claims
 from .truth_claims import BLOCKERS, CLAIMS, HEDGE, WORDS, once_gone
-from .truth_plan import HOST, ZONE
+from .truth_plan import HOST, PROVIDER_DOWN, ZONE
 from .truth_record import Reader
 
 UNKNOWN = "cannot be interpreted:"
@@ -97,7 +97,12 @@ def of_why(host, answer):
     def is_short(judge, _):
         return None if lines <= _MOST_LINES or claims.vague(judge) is None else f"{HEDGE} it is healthy"
 
+    def names_provider(judge, _):
+        is_blamed = facts.state.blocker is Blocker.SCHEDULE and judge.is_out(PROVIDER_DOWN)
+        return f"{UNKNOWN} xetra has stopped" if is_blamed and "xetra" not in answer.headline else None
+
     return [
+        Statement("why", host, "the schedule at fault", names_provider),
         *_of_facts("why", host, said),
         _of_word("why", host, facts.word),
         *_of_blocker("why", host, facts.state.blocker),
