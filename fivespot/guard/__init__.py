@@ -1,10 +1,20 @@
-"""The guard, a script on the server that stops the Pods at the deadline, and its delivery in a bootstrap spec.
+"""The script on a lent server, and its delivery in a bootstrap spec.
 
-The folder ``host`` has the shell files exactly as a host gets them. Begin with ``fivespot-host``.
+It prepares the join and cleans up afterwards. The guard is its service, which stops the Pods at the deadline.
+
+The folder ``host`` has the shell files. Begin with ``fivespot-host``.
 """
 
-from .bootstrap import with_guard
+from .bootstrap import Target, clean_up_command, with_clean_up, with_guard
 from .refusals import REFUSALS
-from .unsupported import why_unsupported
+from .unsupported import why_no_script, why_unsupported
 
-__all__ = ["REFUSALS", "why_unsupported", "with_guard"]
+__all__ = [
+    "REFUSALS",
+    "Target",
+    "clean_up_command",
+    "why_no_script",
+    "why_unsupported",
+    "with_clean_up",
+    "with_guard",
+]

@@ -1,6 +1,6 @@
-"""Adds the guard's files and its commands to a bootstrap spec (contract B19.1). Pure.
+"""Adds the script and its commands to a bootstrap spec, and makes the command of the clean-up (B2.12, B19.1). Pure.
 
-The guard is a script on the server that stops the Pods at the deadline. Its receipt reports that the server is free.
+The script prepares a join and cleans up afterwards. The guard is its service, which stops the Pods at the deadline.
 """
 
 from __future__ import annotations
@@ -8,21 +8,24 @@ from __future__ import annotations
 import re
 from collections.abc import Mapping
 from datetime import datetime
-from functools import cache
-from pathlib import Path
 from typing import Any, Final, NamedTuple
 
 from fivespot.contract.guard import time_label
 
-from .spec_fields import STANDARD_KUBELET_FOLDER, k0s_kubelet_folder
+from .layout import layout_settings
+from .program import UNPACK, program_parts
 
 DELIVERY_FOLDER: Final = "/run/fivespot-delivery"
-"""The guard installs itself from here. So a join that it refuses does not overwrite a guard that is at work."""
-PROGRAM_FOLDER: Final = "/usr/local/lib/fivespot-host"
+"""The script installs itself from here. So a join that it refuses does not overwrite one that is at work."""
+STATE_FOLDER: Final = "/var/lib/fivespot-host"
+
+_DELIVERED: Final = f"{DELIVERY_FOLDER}/fivespot-host"
+_INSTALLED: Final = f"{STATE_FOLDER}/fivespot-host"
+_SPECIAL_BYTE: Final = re.compile(rb"[^-A-Za-z0-9_./:]")
 
 
 class BootstrapKind(NamedTuple):
-    """What differs between the kinds that can be guarded."""
+    """What differs between the kinds that can have the script."""
 
     distribution: str
     before_join: str
@@ -39,19 +42,41 @@ KINDS: Final = {
 }
 
 
-@cache
-def host_files() -> Mapping[str, str]:
-    """Return the text of the guard's files by their names."""
-    paths = sorted(Path(__file__).with_name("host").glob("[a-z]*"))
-    return {path.name: path.read_text(encoding="ascii") for path in paths}
+class Target(NamedTuple):
+    """Whom a join and its clean-up are meant for. Both spare another host, and the lending of another cluster.
+
+    :param cluster: ``namespace/name/uid`` of the Cluster. Without the uid, two clusters named ``prod`` would be one.
+    :param host_id: ``spec.hostID``, or "".
+    """
+
+    cluster: str
+    host_id: str = ""
+
+    @property
+    def settings(self) -> dict[str, str]:
+        """The script's settings that say this."""
+        return {"cluster": self.cluster, "host": self.host_id}
+
+
+def clean_up_command(target: Target) -> str:
+    """Return the provider's command that undoes a join with the script. It does nothing on any other server."""
+    return f"sh -c 'test ! -e {_INSTALLED} || exec sh {_INSTALLED} clean-up {_words(target.settings)}'"
+
+
+def with_clean_up(bootstrap: Mapping[str, Any], target: Target) -> dict[str, Any]:
+    """Return a copy of a bootstrap object that prepares its server for :func:`clean_up_command`.
+
+    :param bootstrap: has ``apiVersion``, ``kind`` and ``spec``, and ``why_no_script`` has no objection to it.
+    """
+    return _with_script(bootstrap, target.settings, guarded=False)
 
 
 def with_guard(
-    bootstrap: Mapping[str, Any], *, lending: str, window_start: datetime, stop_time: datetime | None
+    bootstrap: Mapping[str, Any], target: Target, *, lending: str, window_start: datetime, stop_time: datetime | None
 ) -> dict[str, Any]:
-    """Return a copy of a bootstrap object that arms the guard before the join, and checks it afterwards.
+    """Return the same as :func:`with_clean_up`, but also arm the guard before the join, and check it afterwards.
 
-    :param bootstrap: has ``apiVersion``, ``kind`` and ``spec``, and ``why_unsupported`` has no objection to it.
+    :param bootstrap: ``why_unsupported`` has no objection to it.
     :param lending: hexadecimal digits, which the receipt repeats.
     :param window_start: identifies the window. A host that was taken back refuses to join in it again.
     :param stop_time: when the guard begins to stop unless it hears of another time.
@@ -59,25 +84,42 @@ def with_guard(
     """
     if not re.fullmatch(r"[0-9a-f]{1,64}", lending):
         raise ValueError(f"a lending is named by 1 to 64 hexadecimal digits, not by {lending!r}")
+    guard = {"lending": lending, "window": time_label(window_start), "stop-at": time_label(stop_time)}
+    return _with_script(bootstrap, target.settings | guard, guarded=True)
+
+
+def _with_script(bootstrap: Mapping[str, Any], settings: Mapping[str, str], *, guarded: bool) -> dict[str, Any]:
     kind = KINDS[bootstrap["apiVersion"], bootstrap["kind"]]
+    spec = dict(bootstrap.get("spec") or {})
     # k0smotron gives a new folder the permissions of the first file in it.
     files = [
-        {"path": f"{DELIVERY_FOLDER}/{name}", "permissions": "0700", "content": content}
-        for name, content in host_files().items()
+        {"path": f"{DELIVERY_FOLDER}/part-{number}", "permissions": "0700", "content": part}
+        for number, part in enumerate(program_parts(guarded=guarded), start=1)
     ]
-    # One program does everything, because useSudo may cover only the first of a line. It is given to sh, because /run
-    # is often mounted noexec. cloud-init puts all commands into one script, and would go on after a failure.
-    # `exit` passes the guard's status on.
-    spec = dict(bootstrap.get("spec") or {})
-    standard_folder = kind.distribution == "k0s" and k0s_kubelet_folder(spec) == STANDARD_KUBELET_FOLDER
-    distribution = "k0s-standard-folder" if standard_folder else kind.distribution
-    identity = f"{lending} {time_label(window_start)}"
-    clear = f"sh {DELIVERY_FOLDER}/fivespot-host clear {identity} || exit"
-    arm = f"sh {DELIVERY_FOLDER}/fivespot-host arm {distribution} {identity} {time_label(stop_time)} || exit"
-    verify = f"sh {PROGRAM_FOLDER}/fivespot-host verify {lending} || exit"
+    words = _words({"distribution": kind.distribution, **settings, **layout_settings(kind.distribution, spec)})
+    unpack = _command(f"-c 'cat {' '.join(file['path'] for file in files)} | {UNPACK} >{_DELIVERED}'")
+    clear = _command(f"{_DELIVERED} clear {words}")
+    begin = _command(f"{_DELIVERED} {'arm' if guarded else 'record'} {words}")
+    verify = [_command(f"{_INSTALLED} verify {settings['lending']}")] if guarded else []
 
     spec["files"] = [*(spec.get("files") or ()), *files]
-    # A reset comes first, to spare what the spec's own commands prepare. Arming comes last, so they can install curl.
-    spec[kind.before_join] = [clear, *(spec.get(kind.before_join) or ()), arm]
-    spec[kind.after_join] = [verify, *(spec.get(kind.after_join) or ())]
+    # A reset comes first, to spare what the spec's own commands prepare. The rest comes last, so they can install curl.
+    spec[kind.before_join] = [unpack, clear, *(spec.get(kind.before_join) or ()), begin]
+    spec[kind.after_join] = [*verify, _command(f"{_INSTALLED} reserve"), *(spec.get(kind.after_join) or ())]
     return {**bootstrap, "spec": spec}
+
+
+def _command(arguments: str) -> str:
+    # One program does everything, because useSudo may cover only the first of a line. It is sh, because /run and /var
+    # are often mounted noexec. cloud-init puts all commands into one script, and would go on after a failure.
+    # `exit` passes the script's status on.
+    return f"sh {arguments} || exit"
+
+
+def _words(settings: Mapping[str, str]) -> str:
+    """Return settings as words in which nothing is special to a shell, to sudo or to cloud-init's templates."""
+    return " ".join(f"{name}={_escaped(value)}" for name, value in settings.items() if value)
+
+
+def _escaped(value: str) -> str:
+    return _SPECIAL_BYTE.sub(lambda found: b"%%%03o" % found[0][0], value.encode(errors="replace")).decode()

@@ -1,6 +1,6 @@
-"""What the exit statuses of ``host/join.sh`` mean (contract B19.10). Pure.
+"""What the exit statuses of the script on a server mean (contract B19.10). Pure.
 
-A Machine keeps the guard of the version that created it, so a status never gets another meaning.
+A Machine keeps the script of the version that created it, so a status never gets another meaning.
 """
 
 from __future__ import annotations
@@ -11,7 +11,7 @@ from fivespot.contract.guard import TAKE_BACK_COMMAND
 
 
 class Refusal(NamedTuple):
-    """Why the guard has refused a join, and what a person does about it."""
+    """Why the script has refused a join, and what a person does about it."""
 
     cause: str
     remedy: str
@@ -19,8 +19,8 @@ class Refusal(NamedTuple):
 
 _WITHOUT_GUARD: Final = "upgrade the server's operating system, or turn spec.handback.enforceOnHost off"
 _OTHER_NODE: Final = (
-    "if that node is needed, remove the provider's SSH key from the server before you change anything else, because "
-    "its clean-up runs even after a refusal; otherwise reset or uninstall that node"
+    "if that node is needed, stop listing the server, but if you have cleanUpCommands of your own, first remove the "
+    "provider's SSH key from it, because they run even after a refusal; otherwise reset or uninstall that node"
 )
 _NEXT_WINDOW: Final = "wait for the next window"
 _UNCHANGED_DATA: Final = "check that nothing changes or skips the commands of the bootstrap data"
@@ -35,15 +35,23 @@ REFUSALS: Final = {
     176: Refusal("other containers run in the Pods' cgroup or in containerd's namespace k8s.io", _OTHER_NODE),
     177: Refusal("the server is a k0s controller", _OTHER_NODE),
     178: Refusal("another kubelet, such as that of k3s, runs on the server or has left Pods there", _OTHER_NODE),
-    179: Refusal("the owner has taken the server back for this window", _NEXT_WINDOW),
+    179: Refusal("the owner has taken the server back", "wait for the time that fivespot-host status prints there"),
     180: Refusal("this lending has already ended on the server", _NEXT_WINDOW),
     181: Refusal("the server is still lent", f"if nothing else lends it, run {TAKE_BACK_COMMAND} there"),
     182: Refusal("the reset after the last lending has failed", "run kubeadm reset or k0s reset on the server"),
-    183: Refusal("the guard cannot write its files", "make room in the server's /usr/local, /etc and /var/lib"),
+    183: Refusal("the files of the join cannot be written", "make room in the server's /usr/local, /etc and /var/lib"),
     184: Refusal("the guard's service does not start", "read journalctl -u fivespot-guard on the server"),
-    185: Refusal("the guard's settings are not valid", _UNCHANGED_DATA),
+    185: Refusal("the settings of the join are not valid", _UNCHANGED_DATA),
     186: Refusal("the guard was not armed before the join", _UNCHANGED_DATA),
     187: Refusal("the lending ended during the join", _NEXT_WINDOW),
     188: Refusal("the kubelet has got no credentials", "read the journal of kubelet or k0sworker on the server"),
     189: Refusal("the guard cannot read its Node", "let the server reach the API server without an HTTP proxy"),
+    190: Refusal(
+        "the server at this address was prepared with another hostID",
+        "correct the address or the hostID, or prepare the server again if its hostID has changed",
+    ),
+    191: Refusal(
+        "the server is lent to another cluster",
+        "correct the address, or end that lending with the command that journalctl -t fivespot-host names there",
+    ),
 }

@@ -5,17 +5,7 @@ from __future__ import annotations
 import posixpath
 import re
 from collections.abc import Mapping
-from typing import Any, Final
-
-STANDARD_KUBELET_FOLDER: Final = "/var/lib/kubelet"
-"""Where CSI drivers expect the kubelet. k0s uses it only if it is told to."""
-_K0S_KUBELET_FOLDER: Final = "/var/lib/k0s/kubelet"
-
-
-def k0s_kubelet_folder(spec: Mapping[str, Any]) -> str:
-    """Return the folder in which the guard looks for the kubelet of a K0sWorkerConfig."""
-    chosen = map(normal_path, k0s_flag_values(spec, "kubelet-root-dir"))
-    return STANDARD_KUBELET_FOLDER if STANDARD_KUBELET_FOLDER in chosen else _K0S_KUBELET_FOLDER
+from typing import Any
 
 
 def k0s_flag_values(spec: Mapping[str, Any], flag: str) -> list[str]:
@@ -23,6 +13,15 @@ def k0s_flag_values(spec: Mapping[str, Any], flag: str) -> list[str]:
     # k0smotron joins the arguments into one line. The kubelet's own flags are inside --kubelet-extra-args.
     line = " ".join(map(str, as_list(spec.get("args"))))
     return re.findall(rf"""--{flag}[=\s]["'\s]*([^"'\s]*)""", line)
+
+
+def kubeadm_flags(spec: Mapping[str, Any]) -> dict[str, object]:
+    """Return the flags that a KubeadmConfig gives the kubelet."""
+    # v1beta1 has a map, and v1beta2 a list of names and values.
+    arguments = field_at(spec, "joinConfiguration.nodeRegistration.kubeletExtraArgs")
+    if isinstance(arguments, Mapping):
+        return dict(arguments)
+    return {str(field_at(each, "name")): field_at(each, "value") for each in as_list(arguments)}
 
 
 def normal_path(value: object) -> str:

@@ -1,4 +1,4 @@
-"""Says why a bootstrap spec cannot be guarded (contract B19.2). Pure.
+"""Says why a bootstrap spec cannot have the script (contract B2.12), or cannot be guarded (B19.2). Pure.
 
 What only the host can know, such as whether it has systemd, is checked there.
 """
@@ -8,14 +8,15 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping
 from typing import Any, Final
 
-from .bootstrap import DELIVERY_FOLDER, KINDS, PROGRAM_FOLDER, host_files
-from .spec_fields import as_list, field_at, k0s_flag_values, k0s_kubelet_folder, normal_path
+from .bootstrap import DELIVERY_FOLDER, KINDS, STATE_FOLDER
+from .program import program_parts
+from .spec_fields import as_list, field_at, k0s_flag_values, kubeadm_flags, normal_path
 
 _SPEC: Final = "spec.bootstrapSpec.spec"
 _GUARD_PATHS: Final = (
     DELIVERY_FOLDER,
-    PROGRAM_FOLDER,
-    "/var/lib/fivespot-host",
+    STATE_FOLDER,
+    "/usr/local/lib/fivespot-host",
     "/run/fivespot-host",
     "/usr/local/bin/fivespot-host",
     "/etc/systemd/system/fivespot-guard.service",
@@ -32,6 +33,8 @@ _K0S_FLAGS: Final = {
     "cri-socket": "/run/k0s/containerd.sock",
     "container-runtime-endpoint": "/run/k0s/containerd.sock",
 }
+_STANDARD_KUBELET_FOLDER: Final = "/var/lib/kubelet"
+"""Where CSI drivers expect the kubelet. k0s uses it only if it is told to."""
 _KUBEADM_SOCKET: Final = "/run/containerd/containerd.sock"
 _KUBEADM_FLAGS: Final = {
     "root-dir": "/var/lib/kubelet",
@@ -41,9 +44,18 @@ _KUBEADM_FLAGS: Final = {
 }
 
 
+def why_no_script(bootstrap: Mapping[str, Any]) -> str:
+    """Return the field that rules the script out, with the reason; an empty text if the object can have it."""
+    return next(_objections(bootstrap), "")
+
+
 def why_unsupported(bootstrap: Mapping[str, Any]) -> str:
     """Return the field that rules the guard out, with the reason; an empty text if the object can be guarded."""
-    return next(_objections(bootstrap), "")
+    if problem := why_no_script(bootstrap):
+        return problem
+    spec = bootstrap.get("spec") or {}
+    is_k0s = KINDS[bootstrap["apiVersion"], bootstrap["kind"]].distribution == "k0s"
+    return next(_moved_k0s_paths(spec) if is_k0s else _moved_kubeadm_paths(spec), "")
 
 
 def _objections(bootstrap: Mapping[str, Any]) -> Iterator[str]:
@@ -76,9 +88,13 @@ def _k0s_objections(spec: Mapping[str, Any]) -> Iterator[str]:
     for field, needed in (("provisioner.type", "cloud-config"), ("provisioner.platform", "linux")):
         if (field_at(spec, field) or needed) != needed:
             yield f"{_SPEC}.{field} must be {needed}"
+
+
+def _moved_k0s_paths(spec: Mapping[str, Any]) -> Iterator[str]:
     if spec.get("k0sInstallDir") and normal_path(spec["k0sInstallDir"]) not in _PROGRAM_FOLDERS:
         yield f"{_SPEC}.k0sInstallDir must be one of {', '.join(_PROGRAM_FOLDERS)}, where the guard looks for k0s"
-    folder = k0s_kubelet_folder(spec)
+    chosen = map(normal_path, k0s_flag_values(spec, "kubelet-root-dir"))
+    folder = _STANDARD_KUBELET_FOLDER if _STANDARD_KUBELET_FOLDER in chosen else "/var/lib/k0s/kubelet"
     places = {**_K0S_FLAGS, "kubelet-root-dir": folder, "root-dir": folder, "cert-dir": f"{folder}/pki"}
     for flag, known in places.items():
         for value in k0s_flag_values(spec, flag):
@@ -88,22 +104,19 @@ def _k0s_objections(spec: Mapping[str, Any]) -> Iterator[str]:
 def _kubeadm_objections(spec: Mapping[str, Any]) -> Iterator[str]:
     if (spec.get("format") or "cloud-config") != "cloud-config":
         yield f"{_SPEC}.format must be cloud-config"
-    room = _KUBEADM_MOST_FILES - len(host_files())
+    room = _KUBEADM_MOST_FILES - len(program_parts(guarded=True))
     if len(as_list(spec.get("files"))) > room:
         yield f"{_SPEC}.files may have at most {room} entries, to leave room for those of the guard"
     if field_at(spec, "joinConfiguration.controlPlane") is not None:
         yield f"{_SPEC}.joinConfiguration.controlPlane must not be set, because the guard is for workers"
+
+
+def _moved_kubeadm_paths(spec: Mapping[str, Any]) -> Iterator[str]:
     registration = "joinConfiguration.nodeRegistration"
     yield from _other_place(f"{registration}.criSocket", field_at(spec, f"{registration}.criSocket"), _KUBEADM_SOCKET)
-    # v1beta1 has a map, and v1beta2 a list of names and values.
-    arguments = field_at(spec, f"{registration}.kubeletExtraArgs")
-    if isinstance(arguments, Mapping):
-        arguments = [{"name": name, "value": value} for name, value in arguments.items()]
-    for argument in as_list(arguments):
-        flag = str(field_at(argument, "name"))
-        if flag in _KUBEADM_FLAGS:
-            field = f"{registration}.kubeletExtraArgs: {flag}"
-            yield from _other_place(field, field_at(argument, "value"), _KUBEADM_FLAGS[flag])
+    flags = kubeadm_flags(spec)
+    for flag, known in _KUBEADM_FLAGS.items():
+        yield from _other_place(f"{registration}.kubeletExtraArgs: {flag}", flags.get(flag), known)
 
 
 def _other_place(field: str, value: object, known: str) -> Iterator[str]:

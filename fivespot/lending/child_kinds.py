@@ -7,7 +7,7 @@ from typing import Any, Final
 
 from fivespot.api import names
 
-from .reset import MARK_COMMAND, clean_up_field, leaves_reset_to_us
+from .reset import clean_up_field, leaves_reset_to_us, mark_command
 from .status import mapping_at, text_at
 
 Taints = Sequence[Mapping[str, str]]
@@ -114,9 +114,9 @@ def add_kata_file(kind: str, infrastructure_kind: str, spec: dict[str, Any], own
     files[:] = [*kept, {"path": path, "permissions": "0644", **content}]
 
 
-def mark_join(kubeadm: dict[str, Any]) -> None:
+def mark_join(kubeadm: dict[str, Any], cluster: str) -> None:
     """Have a KubeadmConfig mark its server for the reset, after the spec's own commands, which may reset it first."""
-    _member(kubeadm, "preKubeadmCommands", []).append(MARK_COMMAND)
+    _member(kubeadm, "preKubeadmCommands", []).append(mark_command(cluster))
 
 
 def clean_up_problem(spec: Mapping[str, Any]) -> str:

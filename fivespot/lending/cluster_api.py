@@ -95,6 +95,7 @@ class ClusterView(msgspec.Struct, frozen=True):
     initialized: bool = False
     version: str = ""
     unmet: tuple[UnmetCondition, ...] = ()
+    uid: str = ""
 
 
 class _Ref(msgspec.Struct, rename="camel", gc=False, omit_defaults=True):
@@ -416,6 +417,7 @@ def read_cluster(obj: Object) -> ClusterView:
         # During an upgrade the topology is ahead, and a kubelet must not be newer than any API server.
         version=min(running, key=_numbers, default="") or (spec.topology or _Versioned()).version or annotated,
         unmet=tuple(UnmetCondition(c.type, read_instant(c.last_transition_time)) for c in _unmet_conditions(status)),
+        uid=obj.head.uid,
     )
 
 

@@ -14,7 +14,7 @@ import msgspec
 
 from fivespot.api import names
 from fivespot.contract.guard import Receipt, read_receipt, read_time_label
-from fivespot.guard import why_unsupported, with_guard
+from fivespot.guard import Target, why_unsupported, with_guard
 from fivespot.runtime.objects import UNDECODABLE, Head
 
 from .child_kinds import REMOTE_MACHINE
@@ -92,7 +92,9 @@ def joins_by_job(spec: Mapping[str, Any]) -> bool:
     return infrastructure.get("kind") == REMOTE_MACHINE and value_at(infrastructure, "spec", "provisionJob") is not None
 
 
-def guard_bootstrap(bootstrap: dict[str, Any], mark: GuardMark) -> None:
+def guard_bootstrap(bootstrap: dict[str, Any], target: Target, mark: GuardMark) -> None:
     """Add the guard and its mark to a bootstrap object, in place."""
-    bootstrap |= with_guard(bootstrap, lending=mark.lending, window_start=mark.window_start, stop_time=mark.stop_time)
+    bootstrap |= with_guard(
+        bootstrap, target, lending=mark.lending, window_start=mark.window_start, stop_time=mark.stop_time
+    )
     bootstrap["metadata"]["annotations"][names.ANNOTATION_GUARD] = mark.encode()

@@ -14,7 +14,8 @@ from fivespot.guard import REFUSALS
 UNREACHABLE: Final = "the server is off or unreachable"
 LOST_ADVICE: Final = "check that the server is on, awake and connected, and that its kubelet runs"
 """For a server whose node is lost after its join."""
-REFUSED: Final = "the guard has refused the join"
+REFUSED: Final = "has refused the join"
+"""Follows "the server", or "the guard" in a status that release 0.11.0 or an earlier one has written."""
 
 
 class JoinError(NamedTuple):

@@ -1,24 +1,24 @@
-"""The reset of a kubeadm server that k0smotron joins, which by itself resets only k0s (contract B2.12). Pure.
+"""The reset of a kubeadm server that does not get the script of ``fivespot.guard`` (contract B2.12). Pure.
 
-k0smotron runs the clean-up even if the join was refused, as on a permanent node that is listed by mistake. So the join
-leaves a mark on the server, and the clean-up does nothing without it. The guard, a script on the server that stops the
-Pods at the deadline, writes that mark itself, and also removes the cluster's network.
+That is a node of the control plane, a host of a pool, or one with a list of its own. k0smotron runs the clean-up even
+if the join was refused, as on a permanent node that is listed by mistake. So the join leaves a mark on the server, and
+the clean-up does nothing without it.
 
-The scripts have no variables, because the shell of ``sudo`` would expand them first.
+The commands have no variables, because the shell of ``sudo`` would expand them first.
 """
 
 from __future__ import annotations
 
+import posixpath
 import shlex
 from collections.abc import Mapping
 from typing import Any, Final
 
-from .status import text_at
+from .status import text_at, value_at
 
 MARK: Final = "/var/lib/kubelet/fivespot-lending"
 """Exists on a server that fivespot has joined. ``kubeadm reset`` removes it."""
 
-_RESET: Final = "kubeadm reset --force"
 _CONTAINERD: Final = "unix:///run/containerd/containerd.sock"
 
 _SIGNS_OF_A_NODE: Final = (
@@ -29,9 +29,6 @@ _SIGNS_OF_A_NODE: Final = (
     'grep -qs ":280A [0:]* 0A " /proc/net/tcp /proc/net/tcp6',
 )
 """``kubeadm join`` refuses a server for each of these."""
-
-MARK_COMMAND: Final = shlex.join(["sh", "-c", " || ".join([*_SIGNS_OF_A_NODE, f"install -D -m 644 /dev/null {MARK}"])])
-"""Marks a server without the guard. It runs before the join, so that a join which fails halfway is reset too."""
 
 _FLANNEL_FILE: Final = "/run/flannel/subnet.env"
 _FLANNEL: Final = (f"rm {_FLANNEL_FILE}", *(f"ip link delete {name}" for name in ("cni0", "flannel.1", "flannel-v6.1")))
@@ -64,15 +61,28 @@ def leaves_reset_to_us(api_version: str, remote: Mapping[str, Any]) -> bool:
     return not has_list and not remote.get("pool") and remote.get("provisionJob") is None
 
 
+def mark_command(cluster: str) -> str:
+    """Return the command that marks a server. It runs before the join, so that one which fails halfway is reset too.
+
+    :param cluster: as in ``Target``. By it, a later join with the script tells its own leftover from another's lending.
+    """
+    mark = f"{{ mkdir -p {posixpath.dirname(MARK)} && echo {shlex.quote(cluster)} >{MARK}; }}"
+    return shlex.join(["sh", "-c", " || ".join([*_SIGNS_OF_A_NODE, mark])])
+
+
 def reset_command(kubeadm: Mapping[str, Any], *, guarded: bool) -> str:
     """Return the clean-up for a server that is joined with the spec of a KubeadmConfig."""
     socket = text_at(kubeadm, "joinConfiguration", "nodeRegistration", "criSocket")
-    reset = f"{_RESET} --cri-socket {shlex.quote(socket or _CONTAINERD)}"
+    detecting = "kubeadm reset --force"
+    if value_at(kubeadm, "joinConfiguration", "controlPlane") is None:
+        # That phase empties /var/lib/etcd on a worker too.
+        detecting += " --skip-phases=remove-etcd-member"
+    reset = f"{detecting} --cri-socket {shlex.quote(socket or _CONTAINERD)}"
     if guarded:
         return shlex.join(["sh", "-c", f"test ! -e {MARK} || {reset}"])
     if not socket:
         # kubeadm finds the runtime as it did for the join, but gives up if the owner has started a second one since.
-        reset = f"{_RESET} || {reset}"
+        reset = f"{detecting} || {reset}"
     # Some steps always fail, because no server has all of these. So the mark tells whether the clean-up has worked.
     steps = "; ".join([reset, *_NETWORK, f"test ! -e {MARK}"])
     return shlex.join(["sh", "-c", f"test ! -e {MARK} || {{ {steps}; }}"])

@@ -24,22 +24,9 @@ read_clock() {
     fi
 }
 
-# set_clock HTTP_DATE UPTIME_AT_THAT_MOMENT
-set_clock() {
-    # date(1) takes an empty text for midnight.
-    [ -n "$1" ] || return 1
-    cluster_time=$(date -u -d "$1" +%s) && is_unix_time "$cluster_time" || return 1
-    remember_until_boot boot-time $((cluster_time - $2))
+# Whether the host's time is this one or earlier. If it has been lost, the owner wins.
+stops_by() {
+    recall stop-at
+    [ "$fact" != never ] || return 1
+    ! is_unix_time "$fact" || [ "$fact" -le "$1" ]
 }
-
-note_wall_offset() {
-    read_clock
-    offset=$((now - $(date +%s)))
-    recall wall-offset || fact=0
-    change=$((offset - fact))
-    [ "${change#-}" -le 2 ] || remember wall-offset "$offset"
-}
-
-utc_time() { date -u -d "@$1" +%Y-%m-%dT%H:%M:%SZ; }
-
-local_time() { date -d "@$1" '+%a %Y-%m-%d %H:%M:%S %Z'; }

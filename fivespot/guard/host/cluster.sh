@@ -84,6 +84,24 @@ take_answer() {
 
 ask_for_node() { ask '?pretty=true'; }
 
+# set_clock HTTP_DATE UPTIME_AT_THAT_MOMENT
+set_clock() {
+    # date(1) takes an empty text for midnight.
+    [ -n "$1" ] || return 1
+    cluster_time=$(date -u -d "$1" +%s) && is_unix_time "$cluster_time" || return 1
+    remember_until_boot boot-time $((cluster_time - $2))
+}
+
+note_wall_offset() {
+    read_clock
+    offset=$((now - $(date +%s)))
+    recall wall-offset || fact=0
+    change=$((offset - fact))
+    [ "${change#-}" -le 2 ] || remember wall-offset "$offset"
+}
+
+utc_time() { date -u -d "@$1" +%Y-%m-%dT%H:%M:%SZ; }
+
 # Another server may have a Node of this name by now. Because of the uid, the API server refuses to change that one.
 # The heartbeat keeps the node controller from replacing the message.
 send_receipt() {

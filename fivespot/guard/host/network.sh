@@ -17,7 +17,7 @@ NETWORK_COMMAND_LIMIT=20
 # Call this after the reset, in which Calico still needs kube-proxy's rules to reach the cluster.
 clear_network() {
     rm -f "$RUN_DIR/network-left"
-    if ! await_end_of kubelet foreign shim container || has_join_files; then
+    if ! await_end_of kubelet foreign shim container || { has_join_files && ! kubelet_is_ours; }; then
         note_leftover "the network stays as it is, because this server has another kubelet or its Pods"
         return
     fi
@@ -37,7 +37,8 @@ note_leftover() {
 # can_run PROGRAM WHAT_IT_REMOVES
 can_run() {
     command -v "$1" >/dev/null && return
-    note_leftover "$1 is not installed, so any $2 of the cluster stay until the next boot"
+    say "$1 is not installed, so any $2 of the cluster stay until the next boot"
+    recall network-left || remember_until_boot network-left unchecked
     return 1
 }
 

@@ -1,5 +1,39 @@
 # The owner's commands. None of them needs the network.
 
+# Seconds for which a take-back lasts at least, so that one shortly before an opening is of use.
+SHORTEST_TAKE_BACK=7200
+
+run_guard_command() {
+    case "$# ${1:-}" in
+    "1 status") show_status ;;
+    "1 take-back") take_back ;;
+    "1 uninstall") uninstall ;;
+    "1 help" | "1 -h" | "1 --help") usage ;;
+    # For the bootstrap data:
+    *" arm") arm ;;
+    "2 verify") verify_join "$2" ;;
+    # For systemd:
+    "1 serve") serve ;;
+    "1 may-start") kubelet_may_start ;;
+    *)
+        usage >&2
+        return 2
+        ;;
+    esac
+}
+
+usage() {
+    cat <<'TEXT'
+usage: fivespot-host COMMAND
+
+  status      say whose this server is; exit code 0: yours, 1: lent, 2: not known
+  take-back   stop the cluster's jobs now, and keep the server for this window and at least two hours (as root)
+  uninstall   remove the guard from a server that is not lent (as root)
+TEXT
+}
+
+local_time() { date -d "@$1" '+%a %Y-%m-%d %H:%M:%S %Z'; }
+
 show_status() {
     if ! load_lending; then
         echo "Not known: the guard has no record of a lending."
@@ -46,7 +80,7 @@ show_memory_limit() {
 # The server may have joined without the guard since, also with the other distribution.
 show_vacated() {
     for candidate in k0s kubeadm; do
-        use_distribution "$candidate"
+        use_layout "$candidate" ""
         if ! none_running shim || { [ -e "$KUBELET_CONF" ] && ask_systemd --quiet is-active "$UNIT"; }; then
             echo "Not known: a kubelet or Pods are running that are not of a guarded lending. The guard leaves them alone."
             return 2
@@ -55,11 +89,33 @@ show_vacated() {
     recall ended
     echo "Yours. The last guarded lending ended on $(local_time "$1") ($fact)."
     load_lending
+    show_take_back
     if may_join_again; then
         echo "The window may still be open, so the server may join again unless it has been reclaimed or disabled."
         echo "To keep it until the next window, run: sudo $COMMAND_LINK take-back"
     fi
     show_leftovers
+}
+
+show_take_back() {
+    read_clock
+    recall kept-until || return 0
+    kept_until=$fact
+    read_latest_window
+    if recall taken-back && [ "$fact" = "$latest_window" ]; then
+        if ! is_unix_time "$latest_stop"; then
+            echo "You have taken it back. It does not join again in the same window."
+        elif [ "$latest_stop" -gt "$kept_until" ]; then
+            kept_until=$latest_stop
+        fi
+    fi
+    [ "$now" -ge "$kept_until" ] || echo "It stays yours at least until $(local_time "$kept_until")."
+}
+
+# Set $latest_window and $latest_stop. A join that was refused is the only news of a window after the latest lending.
+read_latest_window() {
+    recall refused-window || { recall stop-at; fact="$window $fact"; }
+    latest_window=${fact% *} latest_stop=${fact#* }
 }
 
 # A Node that went without a drain may have been replaced, and the new Machine then waits for this server.
@@ -72,7 +128,7 @@ may_join_again() {
 show_leftovers() {
     if is_listed foreign; then
         has_join_files || return 0
-        echo "The provider's reset has not come yet. It can harm the other kubelet that runs here: tell the operator."
+        echo "This server is not reset yet, and a reset can harm the other kubelet that runs here: tell the operator."
         return 0
     fi
     volumes=$(print_memory_volumes)
@@ -90,16 +146,17 @@ show_leftovers() {
 
 take_back() {
     need_root
-    # Shortly before an opening, "Yours" alone would promise too much.
-    echo "A take-back covers only a window in which the server has joined. It joins again in the next window."
-    echo "To keep it for longer, take it back on the owners' web page, or ask the operator to reclaim it."
     if load_lending; then
         mkdir -p "$RUN_DIR"
-        remember taken-back "$window"
+        read_latest_window
+        remember taken-back "$latest_window"
+        read_clock
+        remember kept-until $((now + SHORTEST_TAKE_BACK))
         end_lending take-back
         # The service sends the receipt. Usually it is running already.
         ask_systemd start --no-block fivespot-guard.service
     fi
+    echo "To keep this server for longer, take it back on the owners' web page, or ask the operator to reclaim it."
     show_status
 }
 
@@ -120,10 +177,6 @@ uninstall() {
         fi
         rm -f "$MARK"
     fi
-    systemctl --quiet disable --now fivespot-guard.service
-    remove_drop_ins
-    rm -rf "$UNIT_DIR/fivespot-guard.service" "$COMMAND_LINK" "$PROGRAM_DIR" "$STATE_DIR" "$RUN_DIR" "$DELIVERY_DIR" ||
-        fail "some files could not be removed"
-    systemctl daemon-reload
+    { remove_guard && rm -rf "$STATE_DIR" "$RUN_DIR" "$DELIVERY_DIR"; } || fail "some files could not be removed"
     echo "The guard is removed. The next guarded lending installs it again."
 }

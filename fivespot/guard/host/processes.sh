@@ -25,9 +25,9 @@ processes=
 # makes one, has the same command lines as ours, and is told apart by its own process ids.
 list_processes() {
     listing=$(print_process_facts | awk -v proc="$ROOT/proc/" -v socket="$SOCKET" \
-        -v kubeconfig="${KUBELET_CONF#"$ROOT"}" -v folder="${KUBELET_DIR#"$ROOT"}" '
+        -v kubeconfig="${KUBELET_CONF#"$ROOT"}" -v folder="${ROOT_DIR#"$ROOT"}" '
         function read_arguments(pid,    reader) {
-            reader = "exec timeout -s KILL 1 sed \"s/\\x0/ /g\" " proc pid "/cmdline 2>/dev/null"
+            reader = "timeout -s KILL 1 cat " proc pid "/cmdline 2>/dev/null | tr \"\\0\" \" \""
             arguments = ""
             reader | getline arguments
             close(reader)
@@ -44,7 +44,8 @@ list_processes() {
         function shim_role(pid) {
             if (!read_arguments(pid)) return has_cgroup ? "" : "unread"
             if (has("-namespace k8s.io") && (has("-address " socket) || has("-address /var" socket))) return "shim"
-            return has_pod(pid) ? "foreign" : ""
+            # With cri-dockerd, the Pods are containers of Docker.
+            return !has_pod(pid) ? "" : socket ~ /cri-dockerd/ ? "shim" : "foreign"
         }
         function role_of(pid) {
             if (name[pid] == "kubelet") return kubelet_role(pid)
@@ -100,7 +101,7 @@ print_process_facts() {
     for cgroup in $POD_CGROUPS; do
         [ -d "$CGROUP_ROOT/$cgroup" ] || continue
         echo cgroup
-        grep -rhs --include=cgroup.procs . "$CGROUP_ROOT/$cgroup"
+        find "$CGROUP_ROOT/$cgroup" -name cgroup.procs -exec grep -hs . {} + 2>/dev/null
     done
     printf '%s\n' "$ROOT"/proc/[0-9]*/status | xargs grep -ahsE '^(Name|State|Pid|PPid|Uid|NSpid|Threads):'
     # 123 only means that a process has ended meanwhile.
@@ -126,6 +127,20 @@ await_end_of() {
         sleep 1
     done
     return 1
+}
+
+# Set $status and $reason if something runs that could not be told from the cluster's, and that a kubelet or a reset
+# would destroy.
+find_foreign() {
+    if ! none_running shim container; then
+        status=176 reason="containers that are not of a lending run in the Pods' cgroup, or in the namespace k8s.io of $SOCKET"
+    elif [ -e "$UNIT_DIR/k0scontroller.service" ] || [ -e "$ROOT/etc/init.d/k0scontroller" ]; then
+        status=177 reason="it is a k0s controller"
+    elif ! await_end_of kubelet foreign; then
+        status=178 reason="a kubelet that is not of a lending is running, has left Pods, or listens on port 10250"
+    else
+        return 1
+    fi
 }
 
 # 280A is the port 10250, and 0A the state LISTEN.

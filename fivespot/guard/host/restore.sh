@@ -10,11 +10,12 @@ UNMOUNT_LIMIT=5
 read_kernel_setting() { current=$(cat "$ROOT/proc/sys/$1" 2>/dev/null); }
 
 # Call this before the kubelet may start. A boot resets the settings, so the copies need not outlast it.
-save_kernel_settings() {
+allow_kubelet() {
     for setting in $KUBELET_SETTINGS; do
         path=${setting%=*}
         if read_kernel_setting "$path"; then remember_until_boot "before-${path##*/}" "$current"; fi
     done
+    remember_until_boot kubelet-released yes
 }
 
 # A setting that has another value than the kubelet's was changed by somebody else, and stays.
@@ -30,7 +31,7 @@ restore_kernel_settings() {
 
 # Secrets, volumes in memory and each Pod's /dev/shm are mounts that outlive their Pods.
 print_memory_volumes() {
-    pods=$(readlink -f "$KUBELET_DIR")/pods/
+    pods=$(readlink -f "$ROOT_DIR")/pods/
     awk -v pods="${pods#"$ROOT"}" -v runtime="${SOCKET%/*}/" '
         $3 != "tmpfs" && $3 != "hugetlbfs" { next }
         index($2, pods) == 1 || (index($2, runtime) == 1 && $2 ~ "/sandboxes/[^/]*/shm$") { print $2 }
@@ -39,5 +40,5 @@ print_memory_volumes() {
 
 # No file is deleted. A lazy unmount would also take along what the owner has mounted below a volume's source.
 unmount_memory_volumes() {
-    print_memory_volumes | timeout -s KILL "$UNMOUNT_LIMIT" xargs -r umount --no-canonicalize
+    print_memory_volumes | timeout -s KILL "$UNMOUNT_LIMIT" xargs -r umount -c
 }

@@ -8,8 +8,6 @@ FAST_POLL=5
 FAST_PERIOD=900
 # The cluster gets two chances to tell the time before this server's own clock may end a lending.
 FIRST_ANSWER_WAIT=45
-# After this a join is given up, so that a kubelet which somebody sets up later is not taken for its result.
-JOIN_LIMIT=1800
 # The guard notices the deletion of its Node only if it has seen that Node. So a join waits this long for it.
 REGISTRATION_WAIT=30
 # For a reset that has begun to remove files.
@@ -78,13 +76,6 @@ poll() {
     if stops_by $((now + pause)); then pause=1; fi
 }
 
-# Whether the host's time is this one or earlier. If it has been lost, the owner wins.
-stops_by() {
-    recall stop-at
-    [ "$fact" != never ] || return 1
-    ! is_unix_time "$fact" || [ "$fact" -le "$1" ]
-}
-
 # Set $cause if the lending is over.
 find_cause() {
     if recall ended; then
@@ -92,8 +83,7 @@ find_cause() {
     elif ! kubelet_is_ours; then
         cause=removed
     elif ! recall joined; then
-        # "armed-at" does not last over a boot, and neither does a join.
-        recall armed-at && [ $((uptime - fact)) -lt "$JOIN_LIMIT" ] || cause=removed
+        is_joining || cause=removed
     elif [ ! -e "$KUBELET_CONF" ]; then
         cause=removed
     elif recall boot-time || [ $((uptime - ${first_asked_at:-$uptime})) -ge "$FIRST_ANSWER_WAIT" ]; then
@@ -176,11 +166,6 @@ release_kubelet() {
     recall boot-time || return 0
     recall kubelet-released || allow_kubelet
     if recall kubelet-waits; then ask_systemd start --no-block "$UNIT"; fi
-}
-
-allow_kubelet() {
-    save_kernel_settings
-    remember_until_boot kubelet-released yes
 }
 
 # The manager may be away for hours, and others write to the same condition. So the receipt is repeated.

@@ -1,8 +1,10 @@
-# Where things are, what the guard remembers, and whose the kubelet is.
+# What the script remembers, and whose the kubelet is.
 #
 # Each fact is a file with one line. It is read as data, and never run.
 #
 #   lending       the distribution, the name of the lending, and its window
+#   settings      see settings.sh
+#   armed-at      the uptime at the beginning of the join
 #   stop-at       the last time heard, in Unix seconds, or "never"
 #   joined        the kubelet has got its certificate
 #   node-uid      the Node that belongs to this lending
@@ -12,7 +14,10 @@
 #   vacated       when the last process of the cluster was gone
 #   left-behind   fingerprints of the files of the join at that moment
 #   taken-back    the window in which the owner took the server back
-#   network-left  a part of the cluster's network could not be removed
+#   kept-until    the time before which a take-back refuses any window
+#   refused-window  the latest window that was refused for that reason, and its stop time
+#   resetting     the reset has begun, and is not complete
+#   network-left  a part of the cluster's network could not be removed, or "unchecked" for want of a program
 #   calico-left   the removal of the cluster's Calico has begun, and is not complete
 #   owners-routes the routes from before the join that look like Calico's
 #   before-*      the kernel's settings before the kubelet started
@@ -23,11 +28,21 @@ PROGRAM_DIR=$ROOT/usr/local/lib/fivespot-host
 COMMAND_LINK=$ROOT/usr/local/bin/fivespot-host
 DELIVERY_DIR=$ROOT/run/fivespot-delivery
 UNIT_DIR=$ROOT/etc/systemd/system
+GUARD_UNIT=$UNIT_DIR/fivespot-guard.service
 STATE_DIR=$ROOT/var/lib/fivespot-host
 # This one is in memory, and empty after a boot.
 RUN_DIR=$ROOT/run/fivespot-host
+# After so many seconds a join is given up, so that a kubelet which somebody sets up later is not taken for its result.
+JOIN_LIMIT=1800
 
 say() { printf 'fivespot-host: %s\n' "$*" >&2; }
+
+# The provider's commands run in no unit, so their output does not reach the journal by itself.
+# k0smotron logs standard output, and discards standard error.
+log() {
+    printf 'fivespot-host: %s\n' "$1"
+    timeout 3 logger -t fivespot-host -- "$1" 2>/dev/null
+}
 
 fail() {
     say "$*"
@@ -38,41 +53,13 @@ is_root() { [ "$(id -u)" = 0 ]; }
 
 need_root() { is_root || fail "this needs root: use sudo"; }
 
+has_systemd() { [ -d "$ROOT/run/systemd/system" ]; }
+
 # A busy systemd must not hold up the guard.
 ask_systemd() { timeout 3 systemctl "$@"; }
 
-# JOIN_FILE is what a join writes before the kubelet has credentials. RESET is the command that undoes a join.
-use_distribution() {
-    case $1 in
-    k0s)
-        UNIT=k0sworker.service
-        SOCKET=/run/k0s/containerd.sock
-        KUBELET_DIR=$ROOT/var/lib/k0s/kubelet
-        KUBELET_CONF=$ROOT/var/lib/k0s/kubelet.conf
-        JOIN_FILE=$UNIT_DIR/$UNIT
-        RESET="k0s reset"
-        ;;
-    k0s-standard-folder)
-        use_distribution k0s
-        KUBELET_DIR=$ROOT/var/lib/kubelet
-        RESET="k0s reset --kubelet-root-dir=/var/lib/kubelet"
-        ;;
-    kubeadm)
-        UNIT=kubelet.service
-        SOCKET=/run/containerd/containerd.sock
-        KUBELET_DIR=$ROOT/var/lib/kubelet
-        KUBELET_CONF=$ROOT/etc/kubernetes/kubelet.conf
-        JOIN_FILE=$ROOT/etc/kubernetes/bootstrap-kubelet.conf
-        RESET="kubeadm reset --force --cri-socket unix://$SOCKET"
-        ;;
-    *) return 1 ;;
-    esac
-    CERTIFICATE=$KUBELET_DIR/pki/kubelet-client-current.pem
-    MARK=$KUBELET_DIR/fivespot-lending
-}
-
-# Print it with the program's full path, because sudo may not look in /usr/local/bin.
-reset_command() { echo "$(command -v "${RESET%% *}" || echo "${RESET%% *}") ${RESET#* }"; }
+# ask_init VERB: for the kubelet's service under OpenRC or SysV.
+ask_init() { timeout 30 "$(command -v rc-service || echo service)" "${UNIT%.service}" "$1" >/dev/null 2>&1; }
 
 write_line() { printf '%s\n' "$2" >"$1.$$" && mv -f "$1.$$" "$1"; }
 
@@ -85,37 +72,45 @@ remember() {
     sync "$STATE_DIR/$1" "$STATE_DIR" >/dev/null 2>&1 &
 }
 
+forget() { rm -f "$RUN_DIR/$1" "$STATE_DIR/$1"; }
+
 # Set $fact, or fail if it is not known. Functions that run all night set variables, because $(...) costs a process.
 recall() {
     fact=
     { read -r fact <"$RUN_DIR/$1" || read -r fact <"$STATE_DIR/$1"; } 2>/dev/null
 }
 
-# Set $distribution, $lending, $window and the paths from the latest lending, or fail if there was none.
+# Set $distribution, $lending, $window, $settings and the paths from the latest lending, or fail if there was none.
 load_lending() {
     recall lending || return 1
     distribution=${fact%% *}
     window=${fact##* }
     lending=${fact#* }
     lending=${lending% *}
-    use_distribution "$distribution"
+    recall settings
+    settings=$fact
+    use_layout "$distribution" "$settings"
 }
 
-has_join_files() { [ -e "$KUBELET_CONF" ] || [ -e "$JOIN_FILE" ]; }
+has_join_files() { [ -e "$KUBELET_CONF" ] || [ -e "$JOIN_FILE" ] || [ -e "$AUTHORITY" ]; }
 
-# Print one word for each of them that exists.
+# "armed-at" does not last over a boot, and neither does a join.
+is_joining() { read_uptime && recall armed-at && [ $((uptime - fact)) -lt "$JOIN_LIMIT" ]; }
+
+# Print one word for each of these files that exists.
 join_fingerprints() {
     for file in "$KUBELET_CONF" "$JOIN_FILE"; do
         [ ! -e "$file" ] || { stat -c %Y "$file" && cat "$file"; } | cksum | awk '{ printf "%s-%s ", $1, $2 }'
     done
 }
 
-# Whether the kubelet's setup is that of the latest lending, and not the owner's or that of an unguarded join.
-# The mark lies beside the kubelet's credentials: a reset removes it, and a rotation of the certificate does not.
+# The mark lies in the kubelet's folder: a reset removes it, and a rotation of the certificate does not.
+has_our_mark() { { read -r marked <"$MARK"; } 2>/dev/null && [ "$marked" = "$lending" ]; }
+
+# Whether the kubelet's setup is that of the latest lending, and not the owner's or that of a join without this script.
 # The fingerprints notice a kubelet that somebody has set up after the lending without a reset.
 kubelet_is_ours() {
-    { read -r marked <"$MARK"; } 2>/dev/null || return 1
-    [ "$marked" = "$lending" ] || return 1
+    has_our_mark || return 1
     recall left-behind || return 0
     for fingerprint in $(join_fingerprints); do
         case " $fact " in
@@ -123,6 +118,6 @@ kubelet_is_ours() {
         *) return 1 ;;
         esac
     done
-    # A reset that broke off may have removed one of the two.
+    # A reset that broke off may have removed some of the files.
     has_join_files
 }

@@ -28,7 +28,7 @@ end_lending() {
 stop_cluster() {
     read_uptime
     kill_at=$((uptime + $1))
-    ask_systemd stop --no-block "$UNIT" 2>/dev/null
+    if has_systemd; then ask_systemd stop --no-block "$UNIT" 2>/dev/null; else ask_init stop; fi
     list_processes && signal_listed TERM container
     while read_uptime && [ "$uptime" -lt "$kill_at" ]; do
         none_running kubelet container && unit_is_stopped && break
@@ -61,11 +61,14 @@ kill_kubelet_and_pods() {
 signal_listed() {
     signal=$1
     shift
-    printf '%s\n' "$processes" | awk -v roles=" $* " 'index(roles, " " $1 " ") { print $2 }' |
-        xargs -r kill -s "$signal" 2>/dev/null
+    pids=$(printf '%s\n' "$processes" | awk -v roles=" $* " 'index(roles, " " $1 " ") { print $2 }')
+    # Not every server has the program kill, so the shell's is used. A folder that stands for a server has its own.
+    # shellcheck disable=SC2086 # several arguments
+    [ -z "$pids" ] || ${ROOT:+env} kill -s "$signal" $pids 2>/dev/null
 }
 
 unit_is_stopped() {
+    has_systemd || return 0
     case $(ask_systemd is-active "$UNIT") in
     inactive | failed | unknown) ;;
     *) return 1 ;;

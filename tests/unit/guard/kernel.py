@@ -24,6 +24,7 @@ KUBELET_SETTINGS = {
 HOST_NETWORK = "net:[4026531840]"
 GIB = 1024**3
 MEMORY = 32 * GIB
+IN_USE = 3 * GIB
 
 
 @dataclass
@@ -38,6 +39,8 @@ class Process:
     blocked: bool = False
     """Reading its command line never ends."""
     network: str = HOST_NETWORK
+    listens: bool = False
+    """It has the kubelet's port."""
 
 
 class Kernel:
@@ -50,7 +53,10 @@ class Kernel:
         self.processes: dict[int, Process] = {}
         self.mounts: dict[str, str] = {}
         """The type of file system at each path."""
-        self._show("proc/meminfo", f"MemTotal:       {MEMORY // 1024} kB\nMemFree:  7 kB\n")
+        self._show(
+            "proc/meminfo", f"MemTotal:       {MEMORY // 1024} kB\nMemAvailable: {(MEMORY - IN_USE) // 1024} kB\n"
+        )
+        self._show("proc/net/tcp6", "")
         self._show_network("self", HOST_NETWORK)
         self.boot()
 
@@ -70,6 +76,8 @@ class Kernel:
     def publish(self, *, uptime: int) -> None:
         self._show("proc/uptime", f"{uptime}.25 1.00\n")
         self._show("proc/mounts", "".join(f"source {path} {kind} rw 0 0\n" for path, kind in self.mounts.items()))
+        listens = any(process.listens for process in self.processes.values())
+        self._show("proc/net/tcp6", f"   0: {'0' * 32}:280A {'0' * 32}:0000 0A 0\n" if listens else "")
         if self.has_cgroup_v2:
             self._publish_cgroup()
         for pid in self._shown_pids - self.processes.keys():

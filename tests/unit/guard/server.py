@@ -11,7 +11,7 @@ from pathlib import Path
 
 import trustme
 
-from fivespot.guard import with_guard
+from fivespot.guard import Target, clean_up_command, with_clean_up, with_guard
 
 from .kernel import KUBELET_SETTINGS, Kernel, Process
 from .node_api import MACHINE_ID, SERVER, NodeApi
@@ -22,6 +22,8 @@ HOUR = 3600
 GUARD = "fivespot-guard.service"
 K3S_SOCKET = "/run/k3s/containerd/containerd.sock"
 SUBNET_FILE = "/run/flannel/subnet.env"
+KUBELET_CONFIG = "etc/kubelet.yaml"
+PROD = Target("lending/prod/0d2b")
 _FIRST_PID = 5_000_000
 """Above what Linux can give out. Even a signal that got past the stand-in for kill would reach nobody."""
 
@@ -35,6 +37,9 @@ class Layout:
     kubelet_folder: str
     kubeconfig: str
     pod_cgroup: str
+    join_file: str
+    """What stays of a join until the reset."""
+    flags_file: str
     spec: dict = field(default_factory=dict)
 
 
@@ -46,6 +51,8 @@ K0S = Layout(
     kubelet_folder="var/lib/k0s/kubelet",
     kubeconfig="var/lib/k0s/kubelet.conf",
     pod_cgroup="kubepods",
+    join_file="etc/systemd/system/k0sworker.service",
+    flags_file="etc/systemd/system/k0sworker.service",
 )
 KUBEADM = Layout(
     kind="KubeadmConfig",
@@ -55,6 +62,8 @@ KUBEADM = Layout(
     kubelet_folder="var/lib/kubelet",
     kubeconfig="etc/kubernetes/kubelet.conf",
     pod_cgroup="kubepods.slice",
+    join_file="etc/kubernetes/pki/ca.crt",
+    flags_file="var/lib/kubelet/kubeadm-flags.env",
 )
 K0S_WITH_STANDARD_FOLDER = replace(
     K0S, kubelet_folder=KUBEADM.kubelet_folder, spec={"args": ["--kubelet-root-dir", "/var/lib/kubelet/"]}
@@ -73,6 +82,8 @@ class Server:
         self.systemd_version = 252
         self.clock_error = 0
         self.resets = 0
+        self.kubelet_flags = ""
+        """What a join writes into the file of the kubelet's flags."""
         self.reset_arguments: tuple[str, ...] = ()
         self.kubelet = _FIRST_PID - 1
         self._booted = EVENING - 500
@@ -86,7 +97,9 @@ class Server:
             "curl": self.api.curl,
             "ps": self.kernel.ps,
             "kill": self.kernel.kill,
+            "mount": lambda *_: Result(),
             "umount": self.kernel.umount,
+            "rc-service": self._rc_service,
             "systemctl": self._systemctl,
             "k0s": self.reset,
             "kubeadm": self.reset,
@@ -98,6 +111,7 @@ class Server:
         self.scripts.add_program("sync", "")
         self.scripts.add_program("logger", 'echo "$*" >>"$FIVESPOT_HOST_ROOT/journal"')
         self.write("etc/machine-id", f"{MACHINE_ID}\n")
+        self.write(KUBELET_CONFIG, "kind: KubeletConfiguration\n")
         self._fill_run()
 
     @property
@@ -135,7 +149,7 @@ class Server:
         log = self.root / "output"
         log.write_text("")
         began = self.now
-        moved = re.sub(r" (?=/run/|/usr/local/)", ' "$FIVESPOT_HOST_ROOT"', script)
+        moved = re.sub(r"(?<=[ >])(?=/run/|/usr/local/|/var/lib/)", '"$FIVESPOT_HOST_ROOT"', script)
         process = self.scripts.start(moved, log)
         self.scripts.settle()
         while process.poll() is None:
@@ -154,21 +168,28 @@ class Server:
         window: int = EVENING,
         prepare: str = "true",
         join: str = "join-cluster",
+        guarded: bool = True,
+        target: Target = PROD,
     ) -> Result:
         """Do what cloud-init does: write the files, and run all commands as one script that ignores failures."""
         own = {**self.layout.spec, f"pre{self.layout.commands}": [prepare]}
-        spec = with_guard(
-            {"apiVersion": "bootstrap.cluster.x-k8s.io/v1beta2", "kind": self.layout.kind, "spec": own},
-            lending=lending,
-            window_start=datetime.fromtimestamp(window, UTC),
-            stop_time=None if stop_at is None else datetime.fromtimestamp(stop_at, UTC),
-        )["spec"]
+        given = {"apiVersion": "bootstrap.cluster.x-k8s.io/v1beta2", "kind": self.layout.kind, "spec": own}
+        times = {
+            "window_start": datetime.fromtimestamp(window, UTC),
+            "stop_time": None if stop_at is None else datetime.fromtimestamp(stop_at, UTC),
+        }
+        spec = (with_guard(given, target, lending=lending, **times) if guarded else with_clean_up(given, target))[
+            "spec"
+        ]
         for file in spec["files"]:
             self.write(file["path"], file["content"])
         return self.run("\n".join([*spec[f"pre{self.layout.commands}"], join, *spec[f"post{self.layout.commands}"]]))
 
+    def clean_up(self, target: Target = PROD) -> Result:
+        return self.run(clean_up_command(target))
+
     def lend(self, stop_at: int | None = None, **settings) -> set[int]:
-        """Join with the guard and start a Pod. Return the cluster's processes."""
+        """Join, by default with the guard, and start a Pod. Return the cluster's processes."""
         result = self.bootstrap(stop_at, **settings)
         assert result.code == 0, result.output
         assert self.kubelet in self.processes
@@ -179,6 +200,8 @@ class Server:
             return Result("already joined", 1)
         cluster = f"    certificate-authority-data: Y2E=\n    server: {SERVER}\n"
         self.write(self.layout.kubeconfig, f"clusters:\n- cluster:\n{cluster}")
+        self.write(self.layout.join_file)
+        self.write(self.layout.flags_file, self._flags_text())
         self.issue_certificate()
         self.enabled.add(self.layout.unit)
         self._run_kubelet()
@@ -197,8 +220,9 @@ class Server:
         self.resets += 1
         self.reset_arguments = arguments
         self.processes.pop(self.kubelet, None)
-        shutil.rmtree(self.root / self.layout.kubelet_folder)
-        (self.root / self.layout.kubeconfig).unlink()
+        shutil.rmtree(self.root / self.layout.kubelet_folder, ignore_errors=True)
+        for file in (self.layout.kubeconfig, self.layout.join_file):
+            (self.root / file).unlink(missing_ok=True)
         return Result()
 
     def start(self, process: Process) -> int:
@@ -248,8 +272,37 @@ class Server:
 
     def _run_kubelet(self) -> None:
         if self.kubelet not in self.processes:
-            self.kubelet = self.start(Process(f"/usr/bin/kubelet --kubeconfig=/{self.layout.kubeconfig}"))
+            flags = f"--kubeconfig=/{self.layout.kubeconfig} --config=/{KUBELET_CONFIG} {self._written_flags()}"
+            self.kubelet = self.start(Process(f"/usr/bin/kubelet {flags}", listens=True))
             self.kernel.change_settings(KUBELET_SETTINGS)
+
+    def _restart_kubelet(self) -> None:
+        self.processes.pop(self.kubelet, None)
+        self._run_kubelet()
+
+    def _flags_text(self) -> str:
+        """Return the file as kubeadm writes it, or as k0s does for systemd or OpenRC."""
+        flags = self.kubelet_flags
+        if self.layout.kind == KUBEADM.kind:
+            return f'KUBELET_KUBEADM_ARGS="{flags}"\n'
+        if "init.d" in self.layout.flags_file:
+            return f"""command_args="'worker' '--kubelet-extra-args={flags}' "\n"""
+        extra = flags and " --kubelet-extra-args=" + flags.replace(" ", r"\x20")
+        return f"[Service]\nExecStart=/usr/local/bin/k0s worker{extra}\nRestart=always\n"
+
+    def _written_flags(self) -> str:
+        file = self.root / self.layout.flags_file
+        found = file.exists() and re.search(
+            r"""ARGS="(.*)"|'--kubelet-extra-args=(.*?)'|--kubelet-extra-args=(\S*)""", file.read_text()
+        )
+        return found[found.lastindex].replace(r"\x20", " ") if found else ""
+
+    def _rc_service(self, name: str, verb: str) -> Result:
+        assert f"{name}.service" == self.layout.unit
+        self.processes.pop(self.kubelet, None)
+        if verb == "restart":
+            self._run_kubelet()
+        return Result()
 
     def _fill_run(self) -> None:
         (self.root / "run/systemd/system").mkdir(parents=True)
@@ -270,6 +323,8 @@ class Server:
         starts = verb in {"start", "enable"}
         if unit == GUARD:
             (self._start_guard if starts else self.stop_guard)()
+        elif verb == "restart":
+            self._restart_kubelet()
         elif starts:
             self._start_asked = True
         else:

@@ -16,7 +16,9 @@ from collections.abc import Callable, Iterable
 from pathlib import Path
 from typing import NamedTuple
 
-_TOOLS = "sh awk base64 cat cksum env grep install ln mkdir mkfifo mv od readlink rm rmdir sed stat xargs"
+_TOOLS = (
+    "sh awk base64 cat cksum env find grep gzip install ln mkdir mkfifo mv od readlink rm rmdir sed stat touch tr xargs"
+)
 _STAND_IN = """
 call=$FIVESPOT_HOST_ROOT/calls/$$
 printf '%s\\0' "${0##*/}" "$@" >"$call.arguments"

@@ -114,6 +114,7 @@ class Creation:
             self._body,
             role.field,
             known_hash=self._snapshot.spec.template_hash,
+            cluster_uid=self._snapshot.world.cluster.uid,
             kata=self._snapshot.spec.kata,
             guard=guard,
         )

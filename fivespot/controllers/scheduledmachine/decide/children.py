@@ -10,7 +10,9 @@ import msgspec
 from fivespot import api
 from fivespot.api import names
 from fivespot.contract.guard import time_label
+from fivespot.guard import Target, clean_up_command, why_no_script, with_clean_up
 from fivespot.lending.child_kinds import (
+    K0S_WORKER_CONFIG,
     KUBEADM_CONFIG,
     REGISTER_TAINTS,
     REMOTE_MACHINE,
@@ -23,7 +25,6 @@ from fivespot.lending.cluster_api import EXCLUDE_DRAIN, EXCLUDE_VOLUMES
 from fivespot.lending.guard_marks import GuardMark, guard_bootstrap
 from fivespot.lending.kinds import SCHEDULED_MACHINES
 from fivespot.lending.reset import clean_up_field, leaves_reset_to_us, reset_command
-from fivespot.lending.status import value_at
 from fivespot.runtime import Head, Object, Resource, owner_reference
 from fivespot.runtime.objects import group_of
 
@@ -43,6 +44,7 @@ class _Embedded(TypedDict, total=False):
 class _Spec(TypedDict, total=False):
     schedule: Any
     clusterName: Any
+    hostID: Any
     bootstrapSpec: _Embedded
     infrastructureSpec: _Embedded
     machineTemplate: Any
@@ -69,7 +71,13 @@ def source_of(obj: Object) -> Mapping[str, Any]:
 
 
 def build_embedded(
-    body: Mapping[str, Any], field: str, *, known_hash: str = "", kata: bool = False, guard: GuardMark | None = None
+    body: Mapping[str, Any],
+    field: str,
+    *,
+    known_hash: str = "",
+    cluster_uid: str = "",
+    kata: bool = False,
+    guard: GuardMark | None = None,
 ) -> dict[str, Any]:
     """Return the bootstrap or infrastructure object that ``spec.<field>`` of a ScheduledMachine describes.
 
@@ -77,6 +85,7 @@ def build_embedded(
 
     :param body: as :func:`source_of` returns it, or decoded as a whole.
     :param known_hash: :func:`template_hash` of the spec, if the caller has it; needed where embedded specs are JSON.
+    :param cluster_uid: by which the server tells this Cluster from another of the same name.
     :param kata: a bootstrap object gets the Kata configuration.
     :param guard: a bootstrap object gets the guard (the script that stops the Pods at the deadline) with these
         settings.
@@ -88,11 +97,32 @@ def build_embedded(
         "metadata": _metadata(body, embedded.get("metadata"), known_hash),
         "spec": embedded["spec"],
     }
+    spec = body["spec"]
+    target = Target(f"{body['metadata']['namespace']}/{spec['clusterName']}/{cluster_uid}", spec.get("hostID") or "")
     if field == "bootstrapSpec":
-        _extend_bootstrap(built, body, kata=kata, guard=guard)
-    elif _is_kubeadm_by_k0smotron(body):
-        _add_reset(built, body)
+        _extend_bootstrap(built, body, kata=kata)
+        _prepare_clean_up(built, body, target, guard)
+    elif command := _default_clean_up(body, target):
+        built["spec"] = {**_decoded(built["spec"]), clean_up_field(built["apiVersion"]): [command]}
     return built
+
+
+def _default_clean_up(body: Mapping[str, Any], target: Target) -> str:
+    """B2.12: return the command for a RemoteMachine without a list of its own; "" for any other infrastructure."""
+    if _is_cleaned_by_script(body):
+        return clean_up_command(target)
+    if _is_kubeadm_by_k0smotron(body) and _leaves_clean_up_to_us(body):
+        return reset_command(_decoded(body["spec"]["bootstrapSpec"]["spec"]), guarded=False)
+    return ""
+
+
+def _leaves_clean_up_to_us(body: Mapping[str, Any]) -> bool:
+    remote = body["spec"]["infrastructureSpec"]
+    return remote["kind"] == REMOTE_MACHINE and leaves_reset_to_us(remote["apiVersion"], _decoded(remote["spec"]))
+
+
+def _is_cleaned_by_script(body: Mapping[str, Any]) -> bool:
+    return _leaves_clean_up_to_us(body) and not why_no_script(_decoded(body["spec"]["bootstrapSpec"]))
 
 
 def _is_kubeadm_by_k0smotron(body: Mapping[str, Any]) -> bool:
@@ -100,36 +130,34 @@ def _is_kubeadm_by_k0smotron(body: Mapping[str, Any]) -> bool:
     return (spec["bootstrapSpec"]["kind"], spec["infrastructureSpec"]["kind"]) == (KUBEADM_CONFIG, REMOTE_MACHINE)
 
 
-def _add_reset(built: dict[str, Any], body: Mapping[str, Any]) -> None:
-    """B2.12: give a RemoteMachine without clean-up commands those that undo a join by kubeadm."""
-    remote = _decoded(built["spec"])
-    if not leaves_reset_to_us(built["apiVersion"], remote):
-        return
-    guarded = value_at(body, "spec", "handback", "enforceOnHost") is True
-    command = reset_command(_decoded(body["spec"]["bootstrapSpec"]["spec"]), guarded=guarded)
-    built["spec"] = {**remote, clean_up_field(built["apiVersion"]): [command]}
-
-
-def _extend_bootstrap(built: dict[str, Any], body: Mapping[str, Any], *, kata: bool, guard: GuardMark | None) -> None:
+def _extend_bootstrap(built: dict[str, Any], body: Mapping[str, Any], *, kata: bool) -> None:
     """Add what the other fields of a ScheduledMachine need in its bootstrap object."""
     kind, name = built["kind"], body["metadata"]["name"]
     register = REGISTER_TAINTS.get(kind)
     if register is not None and (taints := _taints(body)):
         register(_editable_spec(built), taints)
         built["metadata"]["annotations"][names.ANNOTATION_TAINTS] = ""
-    if register is not None and "handback" in body["spec"] and _announces(body["spec"]["handback"]):
-        # B17.4: until it has its labels, the Node would pass for an ordinary one with every job that waits.
+    if register is not None and (kind == K0S_WORKER_CONFIG or _announces(body["spec"].get("handback"))):
+        # B17.4: until it has its labels, the Node would pass for an ordinary one with every job that waits. So would
+        # one that registers again without a Machine, which kubeadm's provider prevents with the same taint.
         register(_editable_spec(built), [_UNINITIALIZED])
     infrastructure_kind = body["spec"]["infrastructureSpec"]["kind"]
     if labels := registration_labels(kind, infrastructure_kind, name, _template_labels(body)):
         add_node_labels(kind, built["apiVersion"], _editable_spec(built), labels)
     if kata:
         add_kata_file(kind, infrastructure_kind, _editable_spec(built), name)
+
+
+def _prepare_clean_up(built: dict[str, Any], body: Mapping[str, Any], target: Target, guard: GuardMark | None) -> None:
+    """B2.12: add to a bootstrap object what the clean-up needs on the server, and the guard."""
     if guard is not None:
         _editable_spec(built)
-        guard_bootstrap(built, guard)
+        guard_bootstrap(built, target, guard)
+    elif _is_cleaned_by_script(body):
+        _editable_spec(built)
+        built |= with_clean_up(built, target)
     elif _is_kubeadm_by_k0smotron(body) and not _joins_by_job(body):
-        mark_join(_editable_spec(built))
+        mark_join(_editable_spec(built), target.cluster)
 
 
 def _joins_by_job(body: Mapping[str, Any]) -> bool:

@@ -37,8 +37,8 @@ def while_starting(snapshot: Snapshot, plan: Plan, machine: MachineView) -> Plan
         return plan
     what = "has no bootstrap data" if child.role is ChildRole.BOOTSTRAP else "is not provisioned"
     problem = _with_provider_report(what, provider_report)
-    if machine.guarded and (refusal := REFUSALS.get(provider_report.exit_status)):
-        problem = f"{what}, because {REFUSED}: {refusal.cause}"
+    if refusal := REFUSALS.get(provider_report.exit_status):
+        problem = f"{what}, because the server {REFUSED}: {refusal.cause}"
     uses_kubeadm = machine.bootstrap is not None and machine.bootstrap.group_kind.kind == KUBEADM_CONFIG
     error = read_join_error(_about(child, problem), uses_kubeadm=uses_kubeadm)
     if error is None:

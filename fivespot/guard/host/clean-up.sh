@@ -1,0 +1,63 @@
+# All that undoes a join, in its order. It is the same with and without the guard, and before the next join.
+
+# Seconds. k0smotron would wait for ever, with one of the five workers that all servers share.
+UNDO_LIMIT=105
+
+# The provider's command. k0smotron may run it twice, and also runs it after a join that was refused.
+clean_up() {
+    need_root
+    read_given_settings
+    load_lending || return 0
+    pick "$settings" host
+    if differ "$fact" "$given_host" || is_other_host || is_lent_to_other_cluster; then
+        log "this server is not cleaned up, because it is another host or lent to another cluster"
+        return 0
+    fi
+    undo_in_time
+    # k0smotron uploads the token before a join, so only this command may remove it.
+    if [ "$UNIT" = k0sworker.service ] && { reset_is_due || ! has_join_files; }; then
+        pick "$settings" token-file /etc/k0s.token && rm -f "$ROOT$fact"
+    fi
+    if reset_is_due; then
+        # The guard clears the network once somebody has run the reset.
+        [ "$window" = none ] || ask_systemd start --no-block fivespot-guard.service
+        log "the clean-up has failed; to try again, run: sh $STATE_DIR/fivespot-host clean-up"
+        return 1
+    fi
+    # The guard stays for the owner's commands. After a failure, the next join needs the record for another try.
+    recall network-left
+    [ "$window" != none ] || [ "$fact" = yes ] || rm -rf "$STATE_DIR" "$RUN_DIR"
+}
+
+# A process that cannot be killed would keep the output open, so its reader has a limit too.
+undo_in_time() {
+    timeout -s KILL "$UNDO_LIMIT" sh "$SELF" undo </dev/null 2>&1 | timeout -s KILL "$UNDO_LIMIT" cat |
+        while read -r line; do log "${line#fivespot-host: }"; done
+}
+
+undo_lending() {
+    load_lending || return 0
+    mkdir -p "$RUN_DIR"
+    stop_guard
+    if has_join_files && kubelet_is_ours; then
+        remember resetting yes
+        remove_credentials
+    fi
+    end_lending removed
+    # A reset can harm the owner's network namespaces, so it is run only on a node that is proven to be ours.
+    if reset_is_due; then reset_node; fi
+    if ! reset_is_due && has_our_mark; then rm -f "$MARK"; fi
+    clear_network
+}
+
+stop_guard() { [ ! -e "$GUARD_UNIT" ] || systemctl stop fivespot-guard.service; }
+
+remove_guard() {
+    [ -e "$GUARD_UNIT" ] || return 0
+    systemctl --quiet disable --now fivespot-guard.service
+    for folder in "$UNIT_DIR/kubelet.service.d" "$UNIT_DIR/k0sworker.service.d"; do
+        rm -f "$folder/fivespot-guard.conf"
+        rmdir "$folder" 2>/dev/null
+    done
+    rm -rf "$COMMAND_LINK" "$PROGRAM_DIR" "$GUARD_UNIT" && systemctl daemon-reload
+}
