@@ -15,6 +15,7 @@ UNPACK: Final = "base64 -d | gzip -d"
 _SOURCES: Final = Path(__file__).with_name("host")
 _ONLY_WITH_GUARD: Final = frozenset({"cluster.sh", "service.sh", "arm.sh", "owner.sh"})
 _INCLUSION: Final = re.compile(r"^\. \./(\S+)\n", re.MULTILINE)
+_COMMENT: Final = re.compile(r"^ *#(?: .*)?\n", re.MULTILINE)
 _PART_LENGTH: Final = 10_200
 """A file of a KubeadmConfig may have 10,240 characters."""
 
@@ -23,13 +24,14 @@ _PART_LENGTH: Final = 10_200
 def program_parts(*, guarded: bool) -> tuple[str, ...]:
     """Return the script as pieces that each fit a file of a bootstrap spec.
 
-    It is compressed, because etcd stores every version of each server's bootstrap object and bootstrap data.
+    It is compressed and has no comments, because etcd stores every version of each server's bootstrap object and
+    bootstrap data.
     """
 
     def included(line: re.Match[str]) -> str:
         return f"\n{_read(line[1])}\n" if guarded or line[1] not in _ONLY_WITH_GUARD else ""
 
-    script = _INCLUSION.sub(included, _read("fivespot-host"))
+    script = _COMMENT.sub("", _INCLUSION.sub(included, _read("fivespot-host")))
     packed = base64.b64encode(gzip.compress(script.encode(), mtime=0)).decode()
     return tuple(f"{packed[start : start + _PART_LENGTH]}\n" for start in range(0, len(packed), _PART_LENGTH))
 

@@ -65,6 +65,7 @@ KUBEADM = Layout(
     join_file="etc/kubernetes/pki/ca.crt",
     flags_file="var/lib/kubelet/kubeadm-flags.env",
 )
+OPENRC = replace(K0S, join_file="etc/init.d/k0sworker", flags_file="etc/init.d/k0sworker")
 K0S_WITH_STANDARD_FOLDER = replace(
     K0S, kubelet_folder=KUBEADM.kubelet_folder, spec={"args": ["--kubelet-root-dir", "/var/lib/kubelet/"]}
 )
@@ -143,6 +144,10 @@ class Server:
 
     def wait_until(self, time: int) -> None:
         self.wait(time - self.now)
+
+    def skip_the_day(self) -> None:
+        """Let enough time pass for a take-back to end."""
+        self.scripts.elapsed += 12 * HOUR
 
     def run(self, script: str) -> Result:
         """Run a script to its end, with the server's paths moved into the folder."""
@@ -305,7 +310,8 @@ class Server:
         return Result()
 
     def _fill_run(self) -> None:
-        (self.root / "run/systemd/system").mkdir(parents=True)
+        if self.layout is not OPENRC:
+            (self.root / "run/systemd/system").mkdir(parents=True)
         self.write(KUBEADM.socket)
 
     def _systemctl(self, *arguments: str) -> Result:

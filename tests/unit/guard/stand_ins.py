@@ -63,6 +63,10 @@ class Scripts:
         path.write_text(f"#!/bin/sh\n{script}\n")
         path.chmod(0o755)
 
+    def answer(self, name: str, answer: Callable[..., Result]) -> None:
+        """Give a stand-in another behaviour."""
+        self._programs[name] = answer
+
     def start(self, script: str, log: Path) -> subprocess.Popen[bytes]:
         environment = {"FIVESPOT_HOST_ROOT": str(self._root), "PATH": str(self._root / "bin"), "TZ": "UTC"}
         self._publish()
@@ -103,7 +107,7 @@ class Scripts:
     def settle(self) -> None:
         """Answer calls until every script has ended or waits for time to pass."""
         # The states of several processes cannot be read at one instant, hence the second look.
-        while not (self._all_wait() and self._all_wait()):
+        while not (self._all_wait() and self._all_wait()) or select.select([self._queue], [], [], 0)[0]:
             while select.select([self._queue], [], [], 0.004)[0]:
                 for pid in os.read(self._queue, 4096).split():
                     self._answer(int(pid))
@@ -129,13 +133,13 @@ class Scripts:
 
 
 def _family(pids: Iterable[int]) -> dict[int, bool]:
-    """Return these processes and their living descendants, and for each whether it sleeps while a child lives."""
+    """Return these processes and their living descendants, and for each whether it waits for another one."""
     found = {}
     for pid in pids:
         try:
             before = _read_activity(pid)
             descendants = _family(before.children)
-            waits = bool(descendants) and before.state == "S" and not _is_runnable(pid)
+            waits = (bool(descendants) or _reads_a_pipe(pid)) and before.state == "S" and not _is_runnable(pid)
             after = _read_activity(pid)
         except OSError:
             continue
@@ -158,6 +162,13 @@ def _read_activity(pid: int) -> _Activity:
         context_switches=re.findall(r"ctxt_switches:\s(\d+)", status),
         children=[int(child) for child in children.split()],
     )
+
+
+def _reads_a_pipe(pid: int) -> bool:
+    try:
+        return str(Path(f"/proc/{pid}/fd/0").readlink()).startswith("pipe:")
+    except OSError:
+        return False
 
 
 def _is_runnable(pid: int) -> bool:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import copy
+import json
 import re
 from datetime import UTC, datetime
 from typing import Any
@@ -10,7 +11,9 @@ from typing import Any
 import pytest
 
 from fivespot.contract.guard import Receipt, StopCause, read_receipt, read_time_label, time_label
-from fivespot.guard import why_unsupported, with_guard
+from fivespot.guard import why_no_script, why_unsupported, with_clean_up, with_guard
+
+from .server import PROD
 
 K0S = "K0sWorkerConfig"
 KUBEADM = "KubeadmConfig"
@@ -22,7 +25,7 @@ def bootstrap(kind: str, spec: object, version: str = "v1beta2") -> dict[str, An
 
 
 def guarded(given: dict[str, Any], lending: str = "9f") -> dict[str, Any]:
-    return with_guard(given, lending=lending, window_start=MORNING, stop_time=MORNING)["spec"]
+    return with_guard(given, PROD, lending=lending, window_start=MORNING, stop_time=MORNING)["spec"]
 
 
 def registration(**fields: object) -> dict[str, Any]:
@@ -46,10 +49,10 @@ def test_the_same_guard_goes_directly_around_the_join_whatever_the_spec_has(kind
     given = bootstrap(kind, {"files": [own_file], before: ["first"], after: ["last"], "other": 1}, version)
     unchanged = copy.deepcopy(given)
     alone = guarded(bootstrap(kind, {}, version))
-    clear, arm = alone[before]
+    *unpack_and_clear, arm = alone[before]
     assert guarded(given) == {
         "files": [own_file, *alone["files"]],
-        before: [clear, "first", arm],
+        before: [*unpack_and_clear, "first", arm],
         after: [*alone[after], "last"],
         "other": 1,
     }
@@ -61,6 +64,32 @@ def test_each_file_fits_a_kubeadm_config_and_is_no_template() -> None:
     for file in guarded(bootstrap(KUBEADM, {}))["files"]:
         assert 0 < len(file["content"]) <= 10_240, file["path"]
         assert not re.search(r"\{[{%#]", file["content"]), file["path"]
+
+
+@pytest.mark.contract("B19.1")
+@pytest.mark.parametrize("kind", [K0S, KUBEADM])
+def test_a_join_uploads_few_files_and_adds_little_to_etcd(kind: str) -> None:
+    given = bootstrap(kind, {})
+    for spec, most_bytes in ((guarded(given), 48_000), (with_clean_up(given, PROD)["spec"], 34_000)):
+        # The bootstrap provider adds up to two files of its own.
+        assert len(spec["files"]) <= 5 - 2
+        assert len(json.dumps(spec)) <= most_bytes
+
+
+@pytest.mark.contract("B2.12")
+@pytest.mark.parametrize(
+    "given",
+    [
+        bootstrap(
+            K0S, {"k0sInstallDir": "/srv", "args": ["--data-dir=/srv/k0s", "--cri-socket=remote:/run/crio.sock"]}
+        ),
+        bootstrap(KUBEADM, registration(criSocket="unix:///run/crio/crio.sock")),
+        bootstrap(KUBEADM, registration(kubeletExtraArgs={"root-dir": "/srv"}), "v1beta1"),
+    ],
+)
+def test_only_the_guard_needs_the_usual_runtime_and_folders(given: dict[str, Any]) -> None:
+    assert why_unsupported(given)
+    assert not why_no_script(given)
 
 
 @pytest.mark.parametrize("lending", ["", "a b", "a\n", "$(id)"])

@@ -102,6 +102,7 @@ def test_it_goes_with_a_missed_reset_before_the_next_join(server, network, befor
     server.command("take-back")
     if reboot:
         server.reboot()
+    server.skip_the_day()
     server.lend(**NEXT_NIGHT)
     assert traces(server, network) == before
 
@@ -132,6 +133,7 @@ def test_a_step_that_fails_opens_no_tunnel_and_is_repeated_before_the_next_join(
     assert TUNNEL_FILTER in left or "vxlan.calico:" not in left
     assert not {TOKEN, NODENAME} & set(left)
     assert reports_leftovers(server)
+    server.skip_the_day()
     server.lend(**NEXT_NIGHT)
     assert traces(server, network) == before
 
@@ -188,6 +190,7 @@ def test_the_owners_stopped_calico_stays_on_a_cluster_without_calico(server, net
     server.lend()
     hand_back(server)
     assert not reports_leftovers(server)
+    server.skip_the_day()
     server.lend(**NEXT_NIGHT)
     assert traces(server, network) == owners
 
@@ -217,6 +220,7 @@ def test_a_calico_that_the_owner_installs_between_lendings_stays(server, network
         hand_back(server)
     calico.start(server, network, folder)
     owners = traces(server, network)
+    server.skip_the_day()
     server.lend(**NEXT_NIGHT)
     hand_back(server)
     assert traces(server, network) == owners

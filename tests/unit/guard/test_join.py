@@ -102,6 +102,7 @@ def test_containers_that_the_owner_starts_during_the_day_are_neither_stopped_nor
     end_a_night_without_clean_up(server)
     owners = server.start_container()
     server.command("take-back")
+    server.skip_the_day()
     assert server.bootstrap(**NEXT_NIGHT).code
     assert list(server.processes) == owners
     assert not server.resets
@@ -180,6 +181,7 @@ def test_a_clean_up_that_broke_off_does_not_cost_the_next_night(server: Server) 
     server.bootstrap(join=f"echo installed >{unit}; join-cluster")
     server.command("take-back")
     (server.root / unit).unlink()
+    server.skip_the_day()
     assert server.lend(**NEXT_NIGHT) == server.processes.keys()
 
 

@@ -57,6 +57,7 @@ def test_a_join_makes_up_for_it_before_the_specs_own_commands(server: Server, wa
     server.stop_guard()
     if was_reset:
         server.reset()
+    server.skip_the_day()
     server.lend(**NEXT_NIGHT, prepare=f"test ! -e {SUBNET_FILE} || exit 1; echo prepared > {SUBNET_FILE}")
     assert server.has(SUBNET_FILE)
     assert SUBNET_FILE in server.journal
@@ -69,6 +70,7 @@ def test_only_the_configuration_with_a_pod_range_goes_even_after_a_boot(server: 
     for name in ("10-kuberouter.conflist", *others):
         server.write(f"etc/cni/net.d/{name}")
     server.reboot()
+    server.skip_the_day()
     server.lend(**NEXT_NIGHT)
     assert {file.name for file in (server.root / "etc/cni/net.d").iterdir()} == others
 
@@ -94,6 +96,7 @@ def test_a_program_that_does_not_work_is_named_and_refuses_no_join(server: Serve
     status = server.command("status")
     assert (status.code, "journalctl" in status.output) == (0, True)
     assert programs <= set(server.journal.split())
+    server.skip_the_day()
     server.lend(**NEXT_NIGHT)
 
 
@@ -150,5 +153,6 @@ def test_the_network_of_another_kubelet_outlasts_the_reset_and_a_refused_join(se
     set_up(server)
     server.wait(150)
     assert not server.guard_runs
+    server.skip_the_day()
     assert server.bootstrap(**NEXT_NIGHT).code
     assert server.has(SUBNET_FILE)

@@ -41,6 +41,7 @@ def test_a_take_back_by_day_says_more_than_status_because_the_server_still_joins
     server.reset()
     warning = server.command("take-back").output.replace(server.command("status").output, "")
     assert "reclaim" in warning
+    server.skip_the_day()
     server.lend(lending="c3", window=EVENING + 24 * HOUR)
 
 
@@ -70,9 +71,29 @@ def test_a_window_that_was_taken_back_is_refused_also_after_a_reset_and_a_boot(s
     server.reset()
     server.reboot()
     server.processes.clear()
+    server.skip_the_day()
     assert server.bootstrap(lending="b2").code
     assert not server.processes
     server.lend(lending="c3", window=EVENING + 24 * HOUR)
+
+
+@pytest.mark.costly
+@pytest.mark.parametrize("guarded", [True, False])
+def test_a_take_back_shortly_before_an_opening_lasts_two_hours_and_says_so(server: Server, guarded: bool) -> None:
+    server.lend(EVENING + 5)
+    server.wait(16)
+    server.clean_up()
+    server.scripts.elapsed = 24 * HOUR - 60
+    assert "2027-03-10 20:59:00" in server.command("take-back").output
+    night = {"lending": "b2", "window": EVENING + 24 * HOUR, "guarded": guarded}
+
+    server.scripts.elapsed += 2 * HOUR - 60
+    assert server.bootstrap(**night).code == 179
+    server.clean_up()
+    assert server.bootstrap(**night).code == 179
+    server.scripts.elapsed += 60
+    server.api.node = None
+    server.lend(**night)
 
 
 @pytest.mark.costly

@@ -1,4 +1,4 @@
-"""The commands that the children of a kubeadm server get, run by a shell on a folder that stands for the server."""
+"""Which clean-up the children of a server get. The reset without the script runs on a folder that stands for one."""
 
 import re
 import shutil
@@ -7,12 +7,15 @@ import subprocess
 import pytest
 
 from fivespot.controllers.scheduledmachine.decide.children import build_embedded
+from fivespot.guard import Target, clean_up_command
 from fivespot.lending.guard_marks import SAMPLE_MARK
 from support.machines import machine
 
 pytestmark = pytest.mark.contract("B2.12")
 
 CONTAINERD = "unix:///run/containerd/containerd.sock"
+RESET = "kubeadm reset --force --skip-phases=remove-etcd-member"
+NO_SCRIPT = {"format": "ignition"}
 KUBELET_LISTENS = f"   0: {'0' * 32}:280A {'0' * 32}:0000 0A 00000000:00000000 00:00000000 00000000\n"
 CALLS_A_KUBELET = "   0: 0100007F:9C40 0200007F:280A 01 00000000:00000000 00:00000000 00000000\n"
 
@@ -25,11 +28,17 @@ def children(remote=None, kubeadm=None, *, guarded=False, version="v1beta2", kin
         "lab",
         bootstrapSpec={"apiVersion": "bootstrap.cluster.x-k8s.io/v1beta2", "kind": kind, "spec": kubeadm or {}},
         infrastructureSpec={**infrastructure, "spec": remote or {}},
+        hostID="SN-1",
         handback={"deadline": "0s", "enforceOnHost": guarded},
     )
     body["metadata"]["uid"] = "uid"
     guard = SAMPLE_MARK if guarded else None
-    return [build_embedded(body, field, guard=guard)["spec"] for field in ("bootstrapSpec", "infrastructureSpec")]
+    fields = ("bootstrapSpec", "infrastructureSpec")
+    return [build_embedded(body, field, cluster_uid="0d2b", guard=guard)["spec"] for field in fields]
+
+
+def has_script(bootstrap):
+    return any("fivespot-delivery" in file["path"] for file in bootstrap.get("files", ()))
 
 
 class Server:
@@ -41,7 +50,7 @@ class Server:
         for name in ("ip", "iptables", "ip6tables", "nft"):
             self.install(name, "exit 1")
         self.install("kubeadm", f"rm -rf '{root}/var/lib/kubelet'")
-        for name in ("sh", "grep", "install", "rm"):
+        for name in ("sh", "grep", "mkdir", "rm"):
             (root / "bin" / name).symlink_to(shutil.which(name))
 
     def write(self, path, text=""):
@@ -54,12 +63,12 @@ class Server:
 
     def run(self, commands):
         """Return whether all commands have succeeded."""
-        moved = [re.sub(r" /(etc|var|run|proc)/", r" ./\1/", command) for command in commands]
+        moved = [re.sub(r"(?<=[ >])/(?=etc/|var/|run/|proc/)", "./", command) for command in commands]
         place = {"cwd": self.root, "env": {"PATH": str(self.root / "bin")}}
         return not any(subprocess.run(["/bin/sh", "-c", each], check=False, **place).returncode for each in moved)
 
     def lend_and_hand_back(self, kubeadm=None):
-        bootstrap, remote = children(kubeadm=kubeadm)
+        bootstrap, remote = children(kubeadm=NO_SCRIPT | (kubeadm or {}))
         assert self.run(bootstrap["preKubeadmCommands"])
         return self.run(remote["cleanUpCommands"])
 
@@ -74,12 +83,12 @@ def server(tmp_path):
 
 
 @pytest.mark.parametrize("flannel", [True, False])
-def test_a_server_without_the_guard_is_reset_and_loses_only_the_clusters_network(server, flannel):
+def test_a_server_without_the_script_is_reset_and_loses_only_the_clusters_network(server, flannel):
     server.write("proc/net/tcp", CALLS_A_KUBELET)
     if flannel:
         server.write("run/flannel/subnet.env")
     assert server.lend_and_hand_back()
-    assert server.calls[0] == "kubeadm reset --force"
+    assert server.calls[0] == RESET
     assert {"iptables -w -t nat -F KUBE-SERVICES", "nft delete table ip kube-proxy"} <= set(server.calls)
     assert ("ip link delete cni0" in server.calls) is flannel
     assert not (server.root / "run/flannel/subnet.env").exists()
@@ -101,48 +110,75 @@ def test_nothing_is_done_to_a_server_that_was_a_node_before(server, path, text):
 
 
 def test_a_reset_that_was_missed_is_made_up_for_after_the_next_join_is_refused(server):
-    server.run(children()[0]["preKubeadmCommands"])
+    server.run(children(kubeadm=NO_SCRIPT)[0]["preKubeadmCommands"])
     server.write("etc/kubernetes/kubelet.conf")
     assert server.lend_and_hand_back()
-    assert server.calls[0] == "kubeadm reset --force"
+    assert server.calls[0] == RESET
 
 
 def test_a_server_that_the_specs_own_commands_reset_is_marked_after_them(server):
     server.write("etc/kubernetes/kubelet.conf")
     server.lend_and_hand_back({"preKubeadmCommands": ["rm /etc/kubernetes/kubelet.conf"]})
-    assert server.calls[0] == "kubeadm reset --force"
+    assert server.calls[0] == RESET
 
 
 def test_a_reset_that_cannot_choose_a_runtime_is_repeated_for_containerd_and_its_failure_shows(server):
     server.install("kubeadm", "exit 1")
     assert not server.lend_and_hand_back()
-    assert server.calls[:2] == ["kubeadm reset --force", f"kubeadm reset --force --cri-socket {CONTAINERD}"]
+    assert server.calls[:2] == [RESET, f"{RESET} --cri-socket {CONTAINERD}"]
 
 
 @pytest.mark.parametrize("socket", ["unix:///var/run/crio/crio.sock", "unix:///a b';ip x"])
 def test_the_reset_gets_the_socket_of_the_spec(server, socket):
     assert server.lend_and_hand_back({"joinConfiguration": {"nodeRegistration": {"criSocket": socket}}})
-    assert server.calls[0] == f"kubeadm reset --force --cri-socket {socket}"
+    assert server.calls[0] == f"{RESET} --cri-socket {socket}"
 
 
-def test_a_guarded_server_is_only_reset_and_only_with_the_guards_mark(server):
-    _, remote = children(guarded=True)
-    assert server.run(remote["cleanUpCommands"])
-    assert server.calls == []
-    server.write("var/lib/kubelet/fivespot-lending", "a1\n")
-    assert server.run(remote["cleanUpCommands"])
-    assert server.calls == [f"kubeadm reset --force --cri-socket {CONTAINERD}"]
+def test_a_node_of_the_control_plane_leaves_etcd(server):
+    bootstrap, remote = children(kubeadm={"joinConfiguration": {"controlPlane": {}}})
+    assert server.run([*bootstrap["preKubeadmCommands"], *remote["cleanUpCommands"]])
+    assert server.calls[0] == "kubeadm reset --force"
+
+
+@pytest.mark.parametrize("kind", ["KubeadmConfig", "K0sWorkerConfig"])
+@pytest.mark.parametrize("guarded", [True, False])
+def test_a_worker_gets_the_script_and_one_call_of_it_for_its_cluster_and_host(kind, guarded):
+    bootstrap, remote = children(kind=kind, guarded=guarded)
+    assert has_script(bootstrap)
+    assert remote == {"cleanUpCommands": [clean_up_command(Target("lab/prod/0d2b", "SN-1"))]}
 
 
 @pytest.mark.parametrize(
     "remote", [{"cleanUpCommands": []}, {"cleanUpCommands": ["mine"]}, {"pool": "desks"}, {"provisionJob": {}}], ids=str
 )
 def test_a_list_of_the_spec_stays_and_none_is_added_that_k0smotron_would_not_run(remote):
-    assert children(remote)[1] == remote
+    bootstrap, built = children(remote)
+    assert built == remote
+    assert not has_script(bootstrap)
 
 
-def test_the_field_is_that_of_the_api_version_and_k0s_is_left_to_k0smotron():
+@pytest.mark.parametrize("remote", [{"cleanUpCommands": ["mine"]}, {"pool": "desks"}], ids=str)
+def test_a_join_with_another_clean_up_marks_the_server_and_gets_the_script_only_with_the_guard(server, remote):
+    assert server.run(children(remote)[0]["preKubeadmCommands"])
+    assert (server.root / "var/lib/kubelet/fivespot-lending").read_text() == "lab/prod/0d2b\n"
+    assert has_script(children(remote, guarded=True)[0])
+
+
+def test_the_field_is_that_of_the_api_version():
     assert children(version="v1beta1")[1].keys() == {"customCleanUpCommands"}
     assert children({"customCleanUpCommands": []}, version="v1beta1")[1] == {"customCleanUpCommands": []}
     assert children({"cleanUpCommands": None})[1] == children()[1]
-    assert children(kind="K0sWorkerConfig") == [{}, {}]
+
+
+@pytest.mark.parametrize(
+    ("kind", "spec"),
+    [
+        ("K0sControllerConfig", {}),
+        ("K0sWorkerConfig", {"provisioner": {"platform": "windows"}}),
+        ("K0sWorkerConfig", {"provisioner": {"type": "ignition"}}),
+        ("K0sWorkerConfig", {"provisioner": {"customUserDataRef": {}}}),
+    ],
+)
+def test_other_joins_of_k0s_are_left_to_k0smotron(kind, spec):
+    bootstrap, remote = children(kubeadm=spec, kind=kind)
+    assert (has_script(bootstrap), remote) == (False, {})
