@@ -71,6 +71,7 @@
         script_command: "{{ step }}"
         script_options: >-
           --name {{ item.1.name | quote }}
+          --host-id {{ item.1.hostID | default('') | quote }}
           --key {{ key | default('') | quote }}
           --kubernetes {{ version | default('') | quote }}
           --repository {{ settings.repository | default('') | quote }}

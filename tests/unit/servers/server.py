@@ -264,6 +264,9 @@ class Server:
             self.write("/usr/local/bin/fivespot-host", Path("../lib/fivespot-host/fivespot-host"))
             self.write("/var/lib/fivespot-host/lending", "kubeadm a1 1800000000\n")
             self.write("/var/lib/kubelet/fivespot-lending", "a1\n")
+        else:
+            self.write("/var/lib/fivespot-host/lending", "kubeadm lab/prod/0d2b none\n")
+            self.write("/var/lib/kubelet/fivespot-lending", "lab/prod/0d2b\n")
 
     def hand_back(self, *, reset: bool = True) -> None:
         for path in ("/run/active/kubelet", "/run/tasks/job"):

@@ -185,10 +185,19 @@ def test_a_lent_server_is_skipped_and_accepted_when_it_is_back(server, guarded):
     lent = server.state()
     assert server.run("apply", "--workstation=ana").code == 3
     assert server.state() == lent
-    # Without the guard, nothing would tell a missed reset from another cluster's join.
-    server.hand_back(reset=not guarded)
+    server.hand_back(reset=False)
     server.succeed("apply", "--workstation=ana")
     assert server.path("/etc/sudoers.d/take-back").exists()
+
+
+def test_the_host_id_is_recorded_replaced_and_kept_if_it_is_left_out(server):
+    for option, recorded in (
+        ("--host-id=SN-1", "SN-1"),
+        ("--host-id=ä 'b' $c", "ä 'b' $c"),
+        ("--host-id=", "ä 'b' $c"),
+    ):
+        server.succeed("apply", option)
+        assert server.read(f"{RECORD}/host-id") == f"{recorded}\n"
 
 
 def test_a_server_that_was_prepared_by_hand_gets_only_a_record(server):

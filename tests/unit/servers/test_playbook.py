@@ -15,7 +15,7 @@ from support.doc_pages import blocks_run_by, read_page
 from support.guide import LAB, PREPARE
 from support.transcript import DOCS
 
-from .server import HOME, KEY, OWNERS_RULE, REPOSITORY
+from .server import HOME, KEY, OWNERS_RULE, RECORD, REPOSITORY
 
 pytestmark = pytest.mark.costly
 
@@ -122,7 +122,7 @@ def checkout(tmp_path, new_server):
 def test_servers_that_are_off_refused_or_lent_do_not_stop_the_others(checkout):
     checkout.list_host(on=False)
     node, lent = checkout.list_host(), checkout.list_host()
-    plain, desk = checkout.list_host(), checkout.list_host(labels={"workstation-login": "ana"})
+    plain, desk = checkout.list_host(), checkout.list_host(hostID="SN 'ä'", labels={"workstation-login": "ana"})
     node.write("/etc/kubernetes/kubelet.conf")
     lent.lend()
     untouched = node.state(), lent.state()
@@ -139,6 +139,7 @@ def test_servers_that_are_off_refused_or_lent_do_not_stop_the_others(checkout):
     assert ("kubeadm reset" in output, PASSWORD in output) == (True, False)
     assert (node.state(), lent.state()) == untouched
     assert plain.read(f"{HOME}/.ssh/authorized_keys") == f"{KEY}\n"
+    assert desk.read(f"{RECORD}/host-id") == "SN 'ä'\n"
     assert "from 192.0.2.0/24" in plain.read("/etc/ufw/rules")
     assert [each.path("/etc/sudoers.d/take-back").exists() for each in (plain, desk)] == [False, True]
 
