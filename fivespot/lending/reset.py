@@ -10,8 +10,9 @@ The commands have no variables, because the shell of ``sudo`` would expand them 
 from __future__ import annotations
 
 import posixpath
+import re
 import shlex
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
 from typing import Any, Final
 
 from .status import text_at, value_at
@@ -19,6 +20,10 @@ from .status import text_at, value_at
 MARK: Final = "/var/lib/kubelet/fivespot-lending"
 """Exists on a server that fivespot has joined. ``kubeadm reset`` removes it."""
 
+SPARE_ETCD: Final = "--skip-phases=remove-etcd-member"
+"""That phase of ``kubeadm reset`` empties ``/var/lib/etcd`` on a worker too."""
+
+_WHOLE_RESET: Final = re.compile(r"\bkubeadm\s+reset\b(?!\s+phase\b|[^;&|]*(remove-etcd-member|--config))")
 _CONTAINERD: Final = "unix:///run/containerd/containerd.sock"
 
 _SIGNS_OF_A_NODE: Final = (
@@ -74,9 +79,8 @@ def reset_command(kubeadm: Mapping[str, Any], *, guarded: bool) -> str:
     """Return the clean-up for a server that is joined with the spec of a KubeadmConfig."""
     socket = text_at(kubeadm, "joinConfiguration", "nodeRegistration", "criSocket")
     detecting = "kubeadm reset --force"
-    if value_at(kubeadm, "joinConfiguration", "controlPlane") is None:
-        # That phase empties /var/lib/etcd on a worker too.
-        detecting += " --skip-phases=remove-etcd-member"
+    if _is_worker(kubeadm):
+        detecting += f" {SPARE_ETCD}"
     reset = f"{detecting} --cri-socket {shlex.quote(socket or _CONTAINERD)}"
     if guarded:
         return shlex.join(["sh", "-c", f"test ! -e {MARK} || {reset}"])
@@ -86,3 +90,12 @@ def reset_command(kubeadm: Mapping[str, Any], *, guarded: bool) -> str:
     # Some steps always fail, because no server has all of these. So the mark tells whether the clean-up has worked.
     steps = "; ".join([reset, *_NETWORK, f"test ! -e {MARK}"])
     return shlex.join(["sh", "-c", f"test ! -e {MARK} || {{ {steps}; }}"])
+
+
+def erases_etcd(kubeadm: Mapping[str, Any], commands: Iterable[str]) -> bool:
+    """Whether clean-up commands would empty the owner's ``/var/lib/etcd`` on a server that is joined with that spec."""
+    return _is_worker(kubeadm) and any(map(_WHOLE_RESET.search, commands))
+
+
+def _is_worker(kubeadm: Mapping[str, Any]) -> bool:
+    return value_at(kubeadm, "joinConfiguration", "controlPlane") is None

@@ -1,4 +1,4 @@
-"""Notes guarded servers whose kubelet offers all of their memory or process ids to jobs.
+"""Notes guarded servers whose kubelet offers all of their process ids to jobs. The join itself reserves memory.
 
 The Node cannot tell: its allocatable has no process ids, and it exists only while the server is lent.
 """
@@ -9,7 +9,7 @@ import json
 import re
 import shlex
 from collections import defaultdict
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Iterable, Mapping
 from typing import Any, Final, NamedTuple
 
 from fivespot.lending.child_kinds import KUBEADM_CONFIG
@@ -21,14 +21,13 @@ from fivespot.views.reader import set_of
 
 from .findings import CheckResult
 
-_SUGGESTED: Final = {"memory": "2Gi", "pid": "4096"}
-_IN_WORDS: Final = {"memory": "memory", "pid": "process ids"}
+_SUGGESTED: Final = "pid=4096"
 _FLAG: Final = "system-reserved"
 _KUBEADM_ARGUMENTS: Final = ("joinConfiguration", "nodeRegistration", "kubeletExtraArgs")
 _IN_ARGUMENT: Final = re.compile(r"""--(system-reserved|kube-reserved)[= ]["']?([^\s"']*)""")
-_IN_FLAG: Final = re.compile(r"\b(memory|pid)=[0.]*[1-9]")
-_IN_FILE: Final = re.compile(r"\b(memory|pid)\b(?!\.)")
-"""Finds the keys in YAML, JSON and a JSON patch, but not an eviction threshold such as ``memory.available``."""
+_IN_FLAG: Final = re.compile(r"\bpid=[0.]*[1-9]")
+_IN_FILE: Final = re.compile(r"\bpid\b(?!\.)")
+"""Finds the key in YAML, JSON and a JSON patch, but not the eviction threshold ``pid.available``."""
 
 _Path = tuple[str | int, ...]
 
@@ -52,7 +51,7 @@ def note_missing_reservations(machines: Iterable[Object], sets: Mapping[Key, Obj
     for machine in machines:
         spec = mapping_at(machine.decode(truncate=True), "spec")
         guarded = value_at(spec, "handback", "enforceOnHost") is True and not guard_problem(spec)
-        if guarded and not machine.head.deleting and _unreserved(spec["bootstrapSpec"]):
+        if guarded and not machine.head.deleting and not _reserves(spec["bootstrapSpec"]):
             owner = set_of(machine)
             by_edited[owner if owner.name else machine.key, bool(owner.name)][machine.key.name] = spec["bootstrapSpec"]
     for (key, is_set), bootstraps in by_edited.items():
@@ -60,28 +59,25 @@ def note_missing_reservations(machines: Iterable[Object], sets: Mapping[Key, Obj
             steps = _steps_for_set(sets[key], bootstraps) if key in sets else []
         else:
             steps = [_step(bootstraps[key.name], ("spec", "bootstrapSpec", "spec"))]
-        lacking = {resource for bootstrap in bootstraps.values() for resource in _unreserved(bootstrap)}
         subject = f"{key.namespace}/{SETS.label(key.name)}" if is_set else str(key)
         edited = f"{'sms' if is_set else 'sm'}/{key.name}"
         patch = shlex.quote(json.dumps(steps, separators=(",", ":")))
         result.note(
             "NoReservation",
-            f"the spec of {subject} reserves no {' and no '.join(_IN_WORDS[each] for each in sorted(lacking))} for "
-            "the owner, so jobs can crowd out the owner's programs. A reservation that is set elsewhere, as in the "
-            "cluster's kubelet-config or a k0s profile, cannot be seen here.",
+            f"the spec of {subject} reserves no process ids for the owner, so jobs can keep the owner's programs from "
+            "starting. A reservation that is set elsewhere, as in the cluster's kubelet-config or a k0s profile, "
+            "cannot be seen here.",
             f"Give the kubelet's --{_FLAG} what the owner needs, also in your manifest. It applies from the next "
             f"opening on{':' if steps else '.'}",
             f"kubectl -n {key.namespace} patch {edited} --type=json -p {patch}" if steps else "",
         )
 
 
-def _unreserved(bootstrap: Mapping[str, Any]) -> set[str]:
-    reserved = {resource for flag in _flags(bootstrap) for resource in _IN_FLAG.findall(flag.value)}
-    for file in items_at(bootstrap, "spec", "files"):
-        content = str(value_at(file, "content"))
-        if "systemReserved" in content or "kubeReserved" in content:
-            reserved.update(_IN_FILE.findall(content))
-    return _SUGGESTED.keys() - reserved
+def _reserves(bootstrap: Mapping[str, Any]) -> bool:
+    contents = (str(value_at(file, "content")) for file in items_at(bootstrap, "spec", "files"))
+    return any(_IN_FLAG.search(flag.value) for flag in _flags(bootstrap)) or any(
+        _IN_FILE.search(content) for content in contents if "systemReserved" in content or "kubeReserved" in content
+    )
 
 
 def _arguments_path(bootstrap: Mapping[str, Any]) -> tuple[str, ...]:
@@ -136,25 +132,21 @@ def _step(bootstrap: Mapping[str, Any], base: _Path) -> dict[str, Any]:
     # The kubelet takes only the last of two such flags, so one that exists is extended.
     if given := [flag for flag in _flags(bootstrap) if flag.name == _FLAG]:
         flag = given[-1]
-        more = _suggestion(sorted(_SUGGESTED.keys() - _IN_FLAG.findall(flag.value)))
-        text = f"{flag.text[: flag.end]}{',' if flag.value and more else ''}{more}{flag.text[flag.end :]}"
+        more = "" if _IN_FLAG.search(flag.value) else f",{_SUGGESTED}" if flag.value else _SUGGESTED
+        text = f"{flag.text[: flag.end]}{more}{flag.text[flag.end :]}"
         return _operation("replace", (*base, *flag.path), text)
-    path, amounts = _arguments_path(bootstrap), _suggestion(list(_SUGGESTED))
+    path = _arguments_path(bootstrap)
     value: object
     if bootstrap["kind"] != KUBEADM_CONFIG:
-        path, value = (*path, "-"), f"--kubelet-extra-args=--{_FLAG}={amounts}"
+        path, value = (*path, "-"), f"--kubelet-extra-args=--{_FLAG}={_SUGGESTED}"
     elif bootstrap["apiVersion"].endswith("/v1beta1"):
-        path, value = (*path, _FLAG), amounts
+        path, value = (*path, _FLAG), _SUGGESTED
     else:
-        path, value = (*path, "-"), {"name": _FLAG, "value": amounts}
+        path, value = (*path, "-"), {"name": _FLAG, "value": _SUGGESTED}
     # A patch creates no parents.
     while path and value_at(bootstrap, "spec", *path[:-1]) is None:
         path, value = path[:-1], [value] if path[-1] == "-" else {path[-1]: value}
     return _operation("add", (*base, *path), value)
-
-
-def _suggestion(resources: Sequence[str]) -> str:
-    return ",".join(f"{resource}={_SUGGESTED[resource]}" for resource in resources)
 
 
 def _operation(name: str, path: _Path, value: object) -> dict[str, Any]:

@@ -1,4 +1,4 @@
-"""The note on guarded servers that reserve nothing for their owner, and the patch that it gives."""
+"""The note on guarded servers that reserve no process ids for their owner, and the patch that it gives."""
 
 import json
 import shlex
@@ -58,7 +58,7 @@ def followed(note, edited):
 @pytest.mark.parametrize(
     "embedded",
     [
-        k0s("--kubelet-extra-args=--system-reserved=memory=1Gi,pid=100"),
+        k0s("--kubelet-extra-args=--system-reserved=pid=100"),
         k0s('--kubelet-extra-args="--kube-reserved=pid=50 --system-reserved=cpu=1,memory=0.5Gi"'),
         kubeadm({"kube-reserved": "pid=900,memory=8Gi"}),
         kubeadm({"system-reserved": "pid=900,memory=8Gi"}, "v1beta1"),
@@ -66,7 +66,7 @@ def followed(note, edited):
         patched_by('{"kubeReserved": {"memory": "4Gi", "pid": "500"}}'),
     ],
 )
-def test_a_reservation_of_both_needs_no_note(embedded):
+def test_a_reservation_of_process_ids_needs_no_note(embedded):
     assert not notes(machine(embedded))
 
 
@@ -85,9 +85,9 @@ def test_a_machine_without_a_guard_needs_no_note():
         (kubeadm(None, "v1beta1"), ""),
         (kubeadm({"max-pods": "20"}), "max-pods"),
         (kubeadm({"max-pods": "20"}, "v1beta1"), "max-pods"),
-        (kubeadm({"v": "2", "system-reserved": "cpu=3,pid=70"}), "cpu=3,pid=70,memory=2Gi"),
-        (kubeadm({"system-reserved": "memory=0,pid=70"}, "v1beta1"), "pid=70,memory=2Gi"),
-        (patched_by("systemReserved: {pid: '9'}\nevictionHard: {memory.available: 1Gi}"), ""),
+        (kubeadm({"v": "2", "system-reserved": "cpu=3"}), "cpu=3,pid=4096"),
+        (kubeadm({"system-reserved": "memory=1Gi,pid=0"}, "v1beta1"), "memory=1Gi,pid=0,pid=4096"),
+        (patched_by("systemReserved: {memory: 1Gi}\nevictionHard: {pid.available: 9}"), ""),
     ],
 )
 def test_the_command_completes_the_reservation_and_keeps_the_other_arguments(embedded, kept):

@@ -11,7 +11,7 @@ from fivespot.testing.clusterapi import SIMULATED_REMOTE
 from fivespot.testing.clusterapi.core import CLUSTERS
 from support.fleet import SWITCHES
 
-RESET = "kubeadm reset --force --cri-socket unix:///run/containerd/containerd.sock"
+RESET = "kubeadm reset --force --skip-phases=remove-etcd-member --cri-socket unix:///run/containerd/containerd.sock"
 IF_LENT = {"cleanUpCommands": [f"sh -c 'test ! -e /var/lib/kubelet/fivespot-lending || {RESET}'"]}
 GUARD = {"deadline": "0s", "enforceOnHost": True}
 
@@ -43,12 +43,11 @@ def check(rig):
     ("bootstrap", "remote", "spec", "severity"),
     [
         ("K0sWorkerConfig", {}, {}, None),
-        ("KubeadmConfig", {"cleanUpCommands": ["kubeadm reset --force"]}, {}, None),
+        ("KubeadmConfig", {"cleanUpCommands": [RESET]}, {}, None),
         ("KubeadmConfig", {"cleanUpCommands": []}, {}, None),
         ("KubeadmConfig", {}, {}, None),
         ("KubeadmConfig", {}, {"handback": GUARD}, None),
         ("KubeadmConfig", IF_LENT, {"handback": GUARD}, None),
-        ("KubeadmConfig", IF_LENT, {}, "warning"),
         ("K0sWorkerConfig", IF_LENT, {"handback": GUARD}, "warning"),
         ("FixedConfig", IF_LENT, {}, "error"),
         ("FixedConfig", {"cleanUpCommands": []}, {}, None),
@@ -57,6 +56,27 @@ def check(rig):
 def test_a_host_that_nothing_would_reset_is_reported(rig, bootstrap, remote, spec, severity):
     lend(rig, "desk", {"address": "192.0.2.7", **remote}, bootstrap, **spec)
     assert check(rig) == ([(severity, "NoCleanUp")] if severity else [])
+
+
+@pytest.mark.parametrize(
+    ("command", "erases"),
+    [
+        ("kubeadm reset --force", True),
+        ("sh -c 'test ! -e /var/lib/kubelet/fivespot-lending || { /usr/bin/kubeadm  reset -f; ip link; }'", True),
+        ("kubeadm reset -f --skip-phases preflight,remove-etcd-member", False),
+        ("kubeadm reset phase cleanup-node", False),
+    ],
+)
+@pytest.mark.parametrize("pooled", [False, True])
+def test_a_list_that_erases_the_owners_etcd_is_reported(rig, command, erases, pooled):
+    machine = {"address": "192.0.2.7", "sshKeyRef": {"name": "key"}}
+    if pooled:
+        rig.do(rig.cluster.install(*SIMULATED_REMOTE.definitions()))
+        entry = {"pool": "desks", "machine": machine | {"customCleanUpCommands": [command]}}
+        rig.of(SIMULATED_REMOTE.pooled, "entry").add(entry)
+    remote = {"pool": "desks"} if pooled else {"address": "192.0.2.7", "cleanUpCommands": [command]}
+    lend(rig, "desk", remote, "KubeadmConfig")
+    assert check(rig) == ([("warning", "ResetErasesEtcd")] if erases else [])
 
 
 def test_the_commands_of_a_pooled_host_are_those_of_the_pool(rig):

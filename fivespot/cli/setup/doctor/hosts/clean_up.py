@@ -1,7 +1,7 @@
 """Finds hosts that nothing resets after a lending.
 
-k0smotron resets k0s, fivespot gives it the commands for kubeadm, and other servers are not lent without a list. That
-leaves the hosts of pools, and lists that cannot work.
+Servers of kubeadm and k0s get a clean-up by default, and others are not lent without a list. That leaves the hosts of
+pools, and lists that cannot work or do harm.
 """
 
 from __future__ import annotations
@@ -13,7 +13,7 @@ from typing import Any, Final
 
 from fivespot.cli.shared.cluster.session import Session
 from fivespot.lending.child_kinds import KUBEADM_CONFIG, RESET_BY_K0SMOTRON
-from fivespot.lending.reset import MARK, clean_up_field, reset_command
+from fivespot.lending.reset import MARK, SPARE_ETCD, clean_up_field, erases_etcd, reset_command
 from fivespot.lending.status import items_at, mapping_at, text_at
 from fivespot.runtime import GroupKind, Key
 from fivespot.views.checks.findings import Cause, CheckResult
@@ -35,9 +35,8 @@ def check_clean_ups(hosts: Sequence[Host], result: CheckResult) -> None:
         if host.bootstrap_kind != KUBEADM_CONFIG:
             if _lacks_clean_up(host, host.remote, field):
                 _report_clean_up(host, edited, None, result)
-        elif not host.guarded and host.remote.get(field) == [reset_command(host.bootstrap, guarded=True)]:
-            change: dict[str, Any] = {"spec": {"infrastructureSpec": {"spec": {field: None}}}}
-            _report_bare_reset(host, edited, {"spec": {"template": change}} if set_name else change, result)
+        else:
+            _check_spares_etcd(host, items_at(host.remote, field), edited, result)
 
 
 async def check_pools(session: Session, hosts: Sequence[Host], result: CheckResult) -> None:
@@ -55,9 +54,13 @@ async def check_pools(session: Session, hosts: Sequence[Host], result: CheckResu
         for entry in await session.objects(resource, namespace):
             spec = mapping_at(entry.decode(truncate=True), "spec")
             host = users.get(Key(namespace, text_at(spec, "pool")))
-            if host is not None and _lacks_clean_up(host, mapping_at(spec, "machine"), field):
+            if host is None:
+                continue
+            edited = f"{resource.plural}/{entry.key.name}"
+            if _lacks_clean_up(host, mapping_at(spec, "machine"), field):
                 change = {"spec": {"machine": {field: [reset_command(host.bootstrap, guarded=host.guarded)]}}}
-                _report_clean_up(host, f"{resource.plural}/{entry.key.name}", change, result)
+                _report_clean_up(host, edited, change, result)
+            _check_spares_etcd(host, items_at(spec, "machine", field), edited, result)
 
 
 def _lacks_clean_up(host: Host, remote: Mapping[str, Any], field: str) -> bool:
@@ -68,13 +71,18 @@ def _lacks_clean_up(host: Host, remote: Mapping[str, Any], field: str) -> bool:
     return not commands and host.bootstrap_kind not in RESET_BY_K0SMOTRON
 
 
-def _report_bare_reset(host: Host, edited: str, change: object, result: CheckResult) -> None:
+def _check_spares_etcd(host: Host, commands: Sequence[object], edited: str, result: CheckResult) -> None:
+    if not erases_etcd(host.bootstrap, map(str, commands)):
+        return
     key = host.obj.key
+    advice = f"Add {SPARE_ETCD} to kubeadm reset, also in your manifest"
+    if not host.remote.get("pool"):
+        advice += ". If the commands only reset the server, remove them instead, to get the default clean-up"
     result.warning(
-        "NoCleanUp",
-        f"the cleanUpCommands of {key} leave the cluster's network to the guard, which it does not have",
-        "Its next Pods may not start. Remove the commands, also from your manifest, to get those that fit:",
-        f"kubectl -n {key.namespace} {_patch(edited, change)}",
+        "ResetErasesEtcd",
+        f"the cleanUpCommands of {key} erase whatever the server's owner keeps in /var/lib/etcd",
+        f"{advice}:",
+        f"kubectl -n {key.namespace} edit {edited}",
         cause=Cause((key.namespace, edited), key),
     )
 
@@ -91,7 +99,7 @@ def _report_clean_up(host: Host, edited: str, change: object, result: CheckResul
         advice = "Set the commands, also in your manifest. They apply from the next opening on:"
         action = _patch(edited, change)
     elif host.bootstrap_kind in RESET_BY_K0SMOTRON:
-        advice = "Remove the commands, which are for kubeadm. k0smotron then resets k0s by itself:"
+        advice = "Remove the commands, which are for kubeadm. The server then gets the default clean-up:"
         action = f"edit {edited}"
     else:
         advice = "Add commands that stop the agent and end its containers, as in docs/guides/other-distributions.md:"
