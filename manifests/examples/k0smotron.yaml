@@ -34,7 +34,7 @@ spec:
     kind: K0sWorkerConfig
     spec:
       version: v1.34.4+k0s.0
-      args: ["--kubelet-extra-args=--system-reserved=memory=2Gi,pid=4096"]  # kept for the owner
+      args: ["--kubelet-extra-args=--system-reserved=pid=4096"]  # process ids for the owner
   infrastructureSpec:
     apiVersion: infrastructure.cluster.x-k8s.io/v1beta2
     kind: RemoteMachine
@@ -43,12 +43,5 @@ spec:
       port: 22
       user: admin
       useSudo: true
-      cleanUpCommands:
-        - systemctl stop k0sworker
-        - /usr/local/bin/k0s reset  # sudo may not search that folder
-        - iptables -w -t nat -F KUBE-SERVICES  # the reset leaves kube-proxy's rules
-        - iptables -w -F KUBE-SERVICES
-        - iptables -w -F KUBE-EXTERNAL-SERVICES
-        - iptables -w -F KUBE-PROXY-FIREWALL
       sshKeyRef:
         name: desk-1-ssh

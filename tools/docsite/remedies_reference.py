@@ -24,7 +24,7 @@ def remedies_reference() -> Iterator[str]:
     """Yield the blocks of the page: a section for each source of errors."""
     yield from _section("A join fails", _HEADER, _join_errors())
     refusals = ((*refusal, str(status)) for status, refusal in REFUSALS.items())
-    yield from _section("The guard refuses a join", (*_HEADER, "Exit status"), refusals)
+    yield from _section("A server refuses a join", (*_HEADER, "Exit status"), refusals)
     yield from _section("The playbook refuses a server", _HEADER, _script_refusals())
     found = ((problem, _PRINTED if advice == UNKNOWN else advice, code) for code, problem, advice in findings())
     yield from _section("Findings of doctor", (*_HEADER, "Code"), found)

@@ -35,7 +35,7 @@ from .sample import (
     midnight_of,
 )
 
-_RESERVATION: Final = "--kubelet-extra-args=--system-reserved=memory=2Gi,pid=4096"
+_RESERVATION: Final = "--kubelet-extra-args=--system-reserved=pid=4096"
 _SET: Final = "lab"
 _SCHEDULE: Final = "lab-nights"
 _SERVERS: Final = tuple(f"lab-{number}" for number in range(1, 41))
