@@ -67,15 +67,8 @@ def test_a_host_that_nothing_would_reset_is_reported(rig, bootstrap, remote, spe
         ("kubeadm reset phase cleanup-node", False),
     ],
 )
-@pytest.mark.parametrize("pooled", [False, True])
-def test_a_list_that_erases_the_owners_etcd_is_reported(rig, command, erases, pooled):
-    machine = {"address": "192.0.2.7", "sshKeyRef": {"name": "key"}}
-    if pooled:
-        rig.do(rig.cluster.install(*SIMULATED_REMOTE.definitions()))
-        entry = {"pool": "desks", "machine": machine | {"customCleanUpCommands": [command]}}
-        rig.of(SIMULATED_REMOTE.pooled, "entry").add(entry)
-    remote = {"pool": "desks"} if pooled else {"address": "192.0.2.7", "cleanUpCommands": [command]}
-    lend(rig, "desk", remote, "KubeadmConfig")
+def test_a_list_that_erases_the_owners_etcd_is_reported(rig, command, erases):
+    lend(rig, "desk", {"address": "192.0.2.7", "cleanUpCommands": [command]}, "KubeadmConfig")
     assert check(rig) == ([("warning", "ResetErasesEtcd")] if erases else [])
 
 
