@@ -298,6 +298,7 @@ class Reason(StrEnum):
     NO_RECEIPT = "NoReceipt"
     HOST_SILENT = "HostSilent"
     NODE_NOT_READY = "NodeNotReady"
+    NOT_CLEANED_UP = "NotCleanedUp"
     HANDBACK_NOT_CONFIRMED = "HandbackNotConfirmed"
     HANDBACK_CONFIRMED = "HandbackConfirmed"
     RESERVE_TOO_SHORT = "ReserveTooShort"

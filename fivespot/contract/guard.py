@@ -34,6 +34,10 @@ RECEIPT_WAIT: Final = timedelta(seconds=60)
 TAKE_BACK_COMMAND: Final = "sudo /usr/local/bin/fivespot-host take-back"
 """With the full path, because sudo does not look in that folder on RHEL and its relatives."""
 
+CLEAN_UP_COMMAND: Final = "sudo sh /var/lib/fivespot-host/fivespot-host clean-up"
+CLEAN_UP_ADVICE: Final = "clean the server up by hand: run its cleanUpCommands there, or if you have written none, this"
+"""Introduces that command, for a server that its provider has not cleaned up."""
+
 _UNIX_TIME: Final = re.compile(r"[1-9][0-9]{0,10}")
 _RECEIPT: Final = re.compile(r"fivespot: vacated at ([0-9-]{10}T[0-9:]{8}Z) \(([a-z-]+), lending ([0-9a-f]+)\)")
 

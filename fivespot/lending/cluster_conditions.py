@@ -8,6 +8,8 @@ from typing import Final, NamedTuple
 
 from .child_kinds import REMOTE_MACHINE
 
+INFRASTRUCTURE_READY: Final = "InfrastructureReady"
+
 
 class Requirement(NamedTuple):
     """A condition of a Cluster that has to be True.
@@ -27,7 +29,7 @@ REQUIREMENTS: Final = {
         timedelta(minutes=1),
         "has no initialized control plane, so a server would not join it, or would leave without a drain",
     ),
-    "InfrastructureReady": Requirement(
+    INFRASTRUCTURE_READY: Requirement(
         timedelta(minutes=5),
         "has no ready infrastructure, so k0smotron would neither join nor clean up a server",
         only_for=REMOTE_MACHINE,

@@ -21,10 +21,14 @@ Time   State          What happens
 
 A guarded join that breaks off leaves a Machine that is never provisioned, and perhaps a kubelet that runs jobs. That
 night ends NOT_CONFIRMED too, whatever later attempts report, unless one succeeds and a receipt follows. Further joins
-of that server that break off take its place, because one look at the server checks all of them.
+of that server that break off take its place, because one look at the server checks all of them. A Machine that
+is deleted while its join is under way ends NOT_CONFIRMED as well, because Cluster API never reports that join's end.
 
 Without the guard the state is NO_EVIDENCE all night. It becomes NOT_CONFIRMED if the node was not Ready when last seen
 before its infrastructure was deleted: a provider that cannot reach a server lets its objects go all the same.
+
+With or without the guard, a night ends NOT_CONFIRMED if the provider can never clean up, because the Cluster has lost
+its infrastructure for good. A receipt does not help then: no later join removes what the cluster has left.
 
 :func:`follow_host` stores its observations (``evidence``) in ``status.host`` while a Machine exists, and evaluates them
 once, when it is gone. So a restart of the manager loses nothing. In names, *silent* means unreachable.
@@ -47,7 +51,7 @@ from fivespot.runtime.objects import Head, replace, rfc3339
 
 from .cluster_api import MachineView
 from .guard_marks import GuardMark, read_mark, receipt_of, sent_time
-from .host_status import HostStatus, LentServer, UnconfirmedHandback
+from .host_status import HostStatus, Join, LentServer, UnconfirmedHandback
 from .servers import Server, read_server
 from .silence import describe_last_contact, is_relied_on, with_sent_time, with_silence
 from .status import read_instant
@@ -112,6 +116,10 @@ class HostFacts(msgspec.Struct, frozen=True, kw_only=True):
     """The Machine was made with a ``provisionJob``. It has no guard, even if it is marked as guarded."""
     join_broke_off: bool
     """The provider reports a failure that may have come after the kubelet's start. Its next attempt overwrites that."""
+    join: Join | None = None
+    """What the provider reports of the join; None if that was not read, or says nothing about the join."""
+    clean_up_impossible: bool = False
+    """The provider will not clean the server up."""
     join_provider_id: str
     """Identifies the pool's server of that join, which the Machine never names."""
     leaving: bool
@@ -133,6 +141,8 @@ def follow_host(known: Host, facts: HostFacts) -> Host:
     unconfirmed = known.unconfirmed
 
     if evidence is not None and _is_gone(evidence, facts):
+        if evidence.join == Join.UNDER_WAY:
+            evidence = replace(evidence, unconfirmed_reason=Reason.NO_RECEIPT.value)
         if evidence.unconfirmed_reason:
             others = (each for each in unconfirmed if not _is_same_broken_join(each, evidence))
             unconfirmed = (*others, as_unconfirmed(evidence, facts.now))[-_MAX_UNCONFIRMED:]
@@ -165,6 +175,8 @@ def describe_unconfirmed(handback: UnconfirmedHandback) -> str:
     server = f"server {name}" if name else "the server"
     if handback.silent:
         return f"{server} {describe_last_contact(handback)}"
+    if handback.reason == Reason.NOT_CLEANED_UP:
+        return f"{server} was not cleaned up, because its Cluster had lost its infrastructure"
     why = "its guard sent no receipt" if handback.reason == Reason.NO_RECEIPT else "its node was not Ready"
     if handback.join_broke_off:
         why = "its join broke off, and no Node had registered"
@@ -248,7 +260,7 @@ def _after_machine_gone(evidence: HostStatus) -> HostStatus:
 
 def _without_unconfirmed(evidence: HostStatus) -> HostStatus:
     evidence = replace(evidence, stop_time_advanced=None, stop_time_changed=None, former_stop_time=None)
-    return replace(evidence, unconfirmed_reason="", silent_since=None, join_broke_off=False)
+    return replace(evidence, unconfirmed_reason="", silent_since=None, join_broke_off=False, join="")
 
 
 def _observe_machine(evidence: HostStatus | None, machine: MachineView, facts: HostFacts) -> HostStatus:
@@ -265,13 +277,23 @@ def _observe_machine(evidence: HostStatus | None, machine: MachineView, facts: H
             stop_time=None if guard is None else sent_time(machine.head),
         )
     if facts.pooled:
-        attempted = facts.join_provider_id if facts.join_broke_off else evidence.provider_id
+        attempted = facts.join_provider_id if facts.join_broke_off or facts.join else evidence.provider_id
         evidence = replace(evidence, provider_id=machine.provider_id or attempted)
+    if _misses_clean_up(evidence, machine, facts):
+        evidence = replace(_without_unconfirmed(evidence), vacated_time=None, vacated_cause="")
+        return replace(evidence, unconfirmed_reason=Reason.NOT_CLEANED_UP.value)
     if guard is not None:
         return _observe_guarded(evidence, machine, guard, facts)
     persistent_host = bool(evidence.provider_id) or (server is not None and bool(server.endpoint))
     unconfirmed = persistent_host and _was_not_ready(evidence, machine, facts.infrastructure)
     return replace(evidence, unconfirmed_reason=Reason.NODE_NOT_READY.value if unconfirmed else "")
+
+
+def _misses_clean_up(evidence: HostStatus, machine: MachineView, facts: HostFacts) -> bool:
+    """Whether a server that has joined gets no clean-up. Removing the provider's finalizer does not change that."""
+    if facts.infrastructure is None:
+        return evidence.unconfirmed_reason == Reason.NOT_CLEANED_UP
+    return facts.clean_up_impossible and machine.provisioned
 
 
 def _was_not_ready(evidence: HostStatus, machine: MachineView, infrastructure: Head | None) -> bool:
@@ -318,13 +340,24 @@ def _without_receipt(evidence: HostStatus, machine: MachineView, guard: GuardMar
     elif machine.head.labels.get(names.LABEL_STOP_AT) != STOP_NOW:
         evidence = with_sent_time(evidence, sent_time(machine.head), guard.stop_time, facts.now)
     evidence = with_silence(evidence, _silent_since(evidence, machine, facts), facts.now)
-    broke_off = evidence.join_broke_off or (facts.join_broke_off and not evidence.unconfirmed_reason)
+    # The doubt about a join that is under way ends if that join then fails before its first command.
+    may_have_joined = bool(evidence.unconfirmed_reason) and evidence.join != Join.UNDER_WAY
+    broke_off = evidence.join_broke_off or (facts.join_broke_off and not may_have_joined)
     evidence = replace(evidence, join_broke_off=broke_off and not machine.provisioned and not machine.node)
+    join = _latest_join(evidence, machine, facts)
+    evidence = replace(evidence, join="" if join == Join.UNDER_WAY and may_have_joined else join)
     if is_relied_on(evidence, facts.due_back or facts.now):
         return replace(evidence, unconfirmed_reason=Reason.HOST_SILENT.value)
     # Jobs may run without a Node on the Machine: a restored one lacks it for a while.
-    may_run_jobs = machine.provisioned or facts.join_broke_off or evidence.unconfirmed_reason
+    called_off = machine.deleting and evidence.join == Join.UNDER_WAY
+    may_run_jobs = machine.provisioned or facts.join_broke_off or may_have_joined or called_off
     return replace(evidence, unconfirmed_reason=Reason.NO_RECEIPT.value if may_run_jobs else "")
+
+
+def _latest_join(evidence: HostStatus, machine: MachineView, facts: HostFacts) -> str:
+    if machine.provisioned:
+        return ""
+    return evidence.join if facts.join is None else facts.join.value
 
 
 def _silent_since(evidence: HostStatus, machine: MachineView, facts: HostFacts) -> datetime | None:

@@ -7,6 +7,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 from datetime import datetime, timedelta
+from enum import StrEnum
 from typing import Annotated, Any, Final, TypeAlias, TypeVar
 
 import msgspec
@@ -17,6 +18,14 @@ _Instant: TypeAlias = Annotated[datetime, msgspec.Meta(tz=True)]
 _Word: TypeAlias = Annotated[str, msgspec.Meta(pattern=r"\A[A-Za-z0-9-]{0,64}\Z")]
 _YEARS: Final = range(1970, 9000)
 """Other years leave no room for arithmetic."""
+
+
+class Join(StrEnum):
+    """What the provider has last reported of a join that Cluster API does not show as finished."""
+
+    NONE = ""
+    UNDER_WAY = "UnderWay"
+    """The provider may be running it, or has just finished it."""
 
 
 class LentServer(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True, rename="camel"):
@@ -45,6 +54,8 @@ class HostStatus(LentServer, frozen=True, kw_only=True):
     guarded: bool = False
     unconfirmed_reason: _Word = msgspec.field(default="", name="doubt")
     """Why the hand-back would be unconfirmed if the Machine were gone now; "" if it would not be."""
+    join: _Word = ""
+    """A value of :class:`Join`."""
     stop_time_advanced: _Instant | None = None
     """When ``stop_time`` was last moved earlier. The guard needs time to learn of that."""
     vacated_time: _Instant | None = None

@@ -247,9 +247,6 @@ class _Rules:
         """Whether the manager had to notice that the clean-up may have missed this server."""
         stay = self.stay
         if stay.guarded:
-            if not self.lending.provisioned and stay.joined >= self.lending.released:
-                # B18.12: Cluster API does not report a join that ends once the infrastructure is being deleted.
-                return False
             seen_lent = (self.member.attended & Spans([(stay.joined, self.lending.gone)])).lasted(PROMPT)
             return bool(seen_lent) and not Spans([(stay.freed, self.lending.gone + ROUNDING)]) - stay.silent
         not_ready = (stay.silent.lasted(_NOT_READY_AFTER) & self.member.attended - self.unlinked).lasted(PROMPT)

@@ -12,9 +12,13 @@ from fivespot.api import names
 from fivespot.controllers.scheduledmachine import MachineSettings, Restrictions, Timings
 from fivespot.history.record import read_history
 from fivespot.lending.status import Status
+from fivespot.runtime import Key
 from fivespot.testing.cluster import EmbeddedCluster
 from fivespot.testing.clusterapi import KindFamily, SimulatedHosts
 from fivespot.testing.system import EmbeddedSystem
+from fivespot.views.explanation.brief import Brief, brief
+from fivespot.views.explanation.explain import explain
+from fivespot.views.explanation.judge import judge
 from support.rig import in_memory
 
 ADDRESS = "192.0.2.17"
@@ -59,6 +63,11 @@ class Night:
 
     async def until(self, minutes: float) -> None:
         await asyncio.sleep((at(minutes) - self.rig.cluster.clock.now()).total_seconds())
+
+    async def why(self) -> Brief:
+        """Return what ``fivespot why web`` shows."""
+        cluster = self.rig.cluster
+        return brief(explain(await judge(cluster.client, cluster.clock, Key("default", "web"))))
 
     def move_close(self, minutes: int) -> None:
         self.rig.of(SCHEDULES).edit(**hours((1, minutes), (30, 50)))

@@ -81,6 +81,7 @@ reasons:
   MissedTwice: The machine did not join, or stay up, in its last two windows.
   MissedRepeatedly: The machine did not join, or stay up, in three or more windows in a row.
   NoReceipt: The Machine went without a receipt from its guard.
+  NotCleanedUp: The Cluster lost its infrastructure before the server was back, as in a foreground deletion, so k0smotron did not clean it up.
   NodeNotReady: The node was not Ready before its infrastructure was deleted, so the clean-up may have missed the server.
   ReceiptReceived: The guard has stopped the kubelet and the cluster's containers. The message says when and why.
   ReserveTooShort: The wait for the guard's receipt may leave too little of `spec.handback.reserve` for the teardown.

@@ -64,6 +64,9 @@ class RemoteMachineProvider(MachineProvider):
             return DONE
         if machine is None or self.unready_reason(obj, self.read_script(obj), machine) or not machine.bootstrapped:
             return self._back_off(obj)
+        cluster = self.cluster(Key(key.namespace, machine.cluster))
+        if cluster is not None and cluster.infrastructure_lost:
+            return self._back_off(obj)
         if failure := await self._prepare(obj):
             obj = self.objects.get(key) or obj
             status = obj.decode().get("status") or {}

@@ -59,7 +59,13 @@ class _Initialization(msgspec.Struct, rename="camel", gc=False):
     infrastructure_provisioned: bool | None = None
 
 
+class _ClusterCondition(msgspec.Struct, gc=False):
+    type: str = ""
+    status: str = ""
+
+
 class _ClusterStatus(msgspec.Struct, rename="camel", gc=False):
+    conditions: list[_ClusterCondition] | None = None
     initialization: _Initialization | None = None
     infrastructure_ready: bool | None = None
 
@@ -83,6 +89,11 @@ class ClusterState(msgspec.Struct, gc=False):
         """Whether the infrastructure is provisioned; v1beta2 has another field for it."""
         newer = self.status.initialization
         return bool(self.status.infrastructure_ready or (newer is not None and newer.infrastructure_provisioned))
+
+    @property
+    def infrastructure_lost(self) -> bool:
+        """Whether its condition says that the infrastructure is not ready, even if it was provisioned once."""
+        return _ClusterCondition("InfrastructureReady", "False") in (self.status.conditions or ())
 
 
 _machine_decoder = msgspec.json.Decoder(MachineState)

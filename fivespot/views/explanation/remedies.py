@@ -24,7 +24,7 @@ from fivespot.contract import (
     Resolved,
     Unresolved,
 )
-from fivespot.contract.guard import TAKE_BACK_COMMAND
+from fivespot.contract.guard import CLEAN_UP_ADVICE, CLEAN_UP_COMMAND, TAKE_BACK_COMMAND
 from fivespot.contract.late import HANDBACK_OVERDUE, NODE_LOST, NOT_READY_IN_TIME, late_reason
 from fivespot.lending.child_kinds import KUBEADM_CONFIG
 from fivespot.lending.cluster_api import Known
@@ -114,6 +114,9 @@ def _for_unconfirmed_handbacks(evaluated: Evaluated) -> Iterator[Remedy]:
         by_guard = f"check with fivespot-host status on {server} that it is free, and confirm"
         if changed_host_id(handback, server_of(mapping_at(evaluated.body, "spec"))):
             advice = f"{by_ps}, because a join under the new hostID says nothing about that server"
+        elif handback.reason == Reason.NOT_CLEANED_UP:
+            yield Remedy("RepairChild", CLEAN_UP_ADVICE, CLEAN_UP_COMMAND, always_shown=True)
+            advice = f"once {server} is cleaned up, confirm"
         elif handback.join_broke_off:
             advice = f"repair the join first, or the next one raises this again; then {by_ps}"
         elif handback.silent or (handback.reason == Reason.NO_RECEIPT and evaluated.plan.want is Want.ACTIVE):
@@ -123,7 +126,7 @@ def _for_unconfirmed_handbacks(evaluated: Evaluated) -> Iterator[Remedy]:
         else:
             advice = by_ps
         command = f"fivespot confirm {head.namespace}/{head.name} --uid {handback.machine_uid}"
-        yield Remedy("ConfirmHandback", advice, command)
+        yield Remedy("ConfirmHandback", advice, command, always_shown=handback.reason == Reason.NOT_CLEANED_UP)
 
 
 def _for_failing_schedule(evaluated: Evaluated) -> Iterator[Remedy]:
@@ -221,7 +224,8 @@ def _for_stalled_provider(evaluated: Evaluated, health: Health) -> Iterator[Reme
         repairs.pop(f"kubectl -n {head.namespace} edit {child.resource.qualified} {head.name}", None)
     repairs.setdefault(describe, f"see what the provider of {child} reports")
     for command, advice in repairs.items():
-        yield Remedy("DescribeChild" if command == describe else "RepairChild", advice, command)
+        is_needed = evaluated.snapshot.clean_up_impossible and command != describe
+        yield Remedy("DescribeChild" if command == describe else "RepairChild", advice, command, always_shown=is_needed)
     if plan.reason == Reason.PROVISIONING_STALLED and names.LABEL_SET in head.labels:
         yield edit_spec("EditSet", "if the spec is wrong, correct it in its set", head)
 

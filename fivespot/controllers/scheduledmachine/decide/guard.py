@@ -18,7 +18,6 @@ from typing import Final
 
 from fivespot.api import names
 from fivespot.contract.guard import RECEIPT_WAIT, STOP_NOW, time_label
-from fivespot.lending.child_kinds import REMOTE_MACHINE
 from fivespot.lending.cluster_api import MachineView
 from fivespot.lending.controls import Drain, Want
 from fivespot.lending.deadline import DeadlineState, booking_terms
@@ -29,7 +28,7 @@ from fivespot.lending.status import read_instant
 from fivespot.runtime.objects import replace, rfc3339
 
 from ..observe.instants import whole_second
-from ..observe.snapshot import Question, Snapshot
+from ..observe.snapshot import ChildRole, Question, Snapshot
 from .announce import Announcement, may_announce
 from .down import grace_end
 from .plan import DeleteMachine, DropFinalizer, PatchMachine, Plan
@@ -44,18 +43,19 @@ _STATUS_WRITE: Final = timedelta(seconds=1)
 
 
 def with_join_report(snapshot: Snapshot, plan: Plan) -> Plan:
-    """B18.12: read k0smotron's report on a guarded join in each run, because only its last failure is on the object."""
+    """B18.12: read the provider's report on a guarded join in each run, because the object has only its last one."""
     machine = snapshot.machine
     if machine is None or not machine.guarded or machine.provisioned or snapshot.answers.provider_report is not None:
         return plan
-    child, evidence = snapshot.awaited, snapshot.host.evidence
-    joining = child is not None and child.group_kind.kind == REMOTE_MACHINE
+    child, spec = snapshot.awaited, snapshot.spec
+    # An instance in a cloud goes with its Machine.
+    server_stays = spec.pooled or (spec.server is not None and bool(spec.server.endpoint))
+    joining = child is not None and child.role is ChildRole.INFRASTRUCTURE and server_stays
     if child is not None and not child.machine_uid and not plan.want.down:
         # k0smotron begins no join before Cluster API has adopted its object, and the adoption causes a run.
         return plan
-    unconfirmed = evidence is not None and evidence.unconfirmed_reason
     urgent = plan.steps and snapshot.control_decision().drain in _URGENT
-    if not joining or unconfirmed or urgent or plan.ask is not None:
+    if not joining or urgent or plan.ask is not None:
         return plan
     # The answer changes no step. The steps stay in the plan, so that a deletion keeps its slot in the rate limit.
     return replace(plan, ask=Question.PROVIDER_REPORT)

@@ -9,6 +9,7 @@ import json
 from datetime import datetime, timedelta
 
 from fivespot.api import Phase, Reason, names
+from fivespot.contract.guard import CLEAN_UP_ADVICE, CLEAN_UP_COMMAND
 from fivespot.guard import REFUSALS
 from fivespot.lending.child_kinds import BACK_OFF, KUBEADM_CONFIG, REMOTE_FINALIZER
 from fivespot.lending.cluster_api import Known, MachineView
@@ -59,6 +60,8 @@ def while_removing(snapshot: Snapshot, plan: Plan) -> Plan:
     child = snapshot.awaited
     if child is None or not child.deleting or not _only_waits(snapshot, plan):
         return plan
+    if child.role is ChildRole.INFRASTRUCTURE and snapshot.clean_up_impossible:
+        return _without_clean_up(snapshot, plan, child)
     releaser = snapshot.releasing_machine
     since = (child.head.deletion_timestamp, releaser.head.creation_timestamp if releaser is not None else None)
     due = _after(snapshot, snapshot.timings.stall_limit, *since)
@@ -93,6 +96,16 @@ def while_removing(snapshot: Snapshot, plan: Plan) -> Plan:
     return _stalled(
         plan, Reason.DELETION_STALLED, child, _with_provider_report("is not released", provider_report), repairs
     )
+
+
+def _without_clean_up(snapshot: Snapshot, plan: Plan, child: Child) -> Plan:
+    """B9.8: report a RemoteMachine whose Cluster has lost its infrastructure. Waiting for that cannot help."""
+    problem = f"is not released, and k0smotron cleans up no server without the infrastructure of Cluster {snapshot.spec.cluster}"
+    repairs = (
+        Repair(CLEAN_UP_ADVICE, CLEAN_UP_COMMAND),
+        Repair("then let the object go", _drop_finalizers(child)),
+    )
+    return _stalled(plan, Reason.DELETION_STALLED, child, problem, repairs)
 
 
 def _only_waits(snapshot: Snapshot, plan: Plan) -> bool:

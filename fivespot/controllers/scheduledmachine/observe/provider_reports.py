@@ -11,6 +11,7 @@ import msgspec
 from fivespot.contract import clean
 from fivespot.controllers.redact import conceal_text
 from fivespot.guard import REFUSALS
+from fivespot.lending.host_status import Join
 from fivespot.runtime import Object
 from fivespot.runtime.errors import ProtocolError
 from fivespot.runtime.objects import UNDECODABLE
@@ -61,6 +62,10 @@ class _Pooled(msgspec.Struct, gc=False):
     port: int = 22
 
 
+class _Provisioned(msgspec.Struct, gc=False):
+    provider_id: str | None = msgspec.field(default=None, name="providerID")
+
+
 _decoder: Final = msgspec.json.Decoder(_Reported)
 
 
@@ -87,6 +92,7 @@ def read_provider_report(obj: Object) -> ProviderReport:
         hostless=bool(drawn.pool) and not drawn.address,
         exit_status=exit_status,
         broke_off=_join_broke_off(failure, exit_status),
+        join=_join(obj, reported.spec, failure),
         provider_id=clean(f"remote-machine://{drawn.address}:{drawn.port}", _LIMIT) if drawn.address else "",
     )
 
@@ -105,6 +111,23 @@ def _join_broke_off(failure: str, exit_status: int) -> bool:
     """Whether the join failed so late that it may have left something running on the server."""
     nothing_runs = exit_status in REFUSALS or _BEFORE_ANY_COMMAND.search(failure)
     return bool(_JOIN_FAILED.search(failure)) and not nothing_runs
+
+
+def _join(obj: Object, spec: msgspec.Raw, failure: str) -> Join | None:
+    """Return the state of the join. A provider does not say when it begins one, so silence means that it may have."""
+    if _has_provider_id(spec):
+        return Join.UNDER_WAY
+    if obj.head.deleting and not _JOIN_FAILED.search(failure):
+        # The report may be about the removal.
+        return None
+    return Join.NONE if failure else Join.UNDER_WAY
+
+
+def _has_provider_id(spec: msgspec.Raw) -> bool:
+    try:
+        return bool(msgspec.json.decode(spec, type=_Provisioned).provider_id)
+    except UNDECODABLE:
+        return False
 
 
 def _drawn_from_pool(spec: msgspec.Raw) -> _Pooled:

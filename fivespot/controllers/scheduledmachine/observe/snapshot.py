@@ -19,7 +19,9 @@ from fivespot.api import names
 from fivespot.contract import EffectiveVerdict, Resolution, Unreadable, effective_verdict
 from fivespot.contract.late import READY_TIMEOUT
 from fivespot.contract.reclaim import Emergency, Reclaim, reclaim_in_force
+from fivespot.lending.child_kinds import REMOTE_MACHINE
 from fivespot.lending.cluster_api import ClusterApi, ClusterView, Known, MachineView
+from fivespot.lending.cluster_conditions import INFRASTRUCTURE_READY
 from fivespot.lending.control_inputs import (
     NO_KNOWN_CLOSE,
     ExternalControls,
@@ -32,7 +34,7 @@ from fivespot.lending.deadline import NO_DEADLINE, Deadline, DeadlineFacts, Dead
 from fivespot.lending.former_names import is_leaving
 from fivespot.lending.guard_stop_time import StopTimeInputs
 from fivespot.lending.host import NO_EVIDENCE, Host, HostFacts, follow_host, is_on_former_server
-from fivespot.lending.host_status import confirmed_uids
+from fivespot.lending.host_status import Join, confirmed_uids
 from fivespot.lending.ownership import machine_is_ours, machine_is_restored, machine_was_ours
 from fivespot.lending.pause import Pause, pause_in_force
 from fivespot.lending.status import RefusedRequest, read_instant
@@ -115,6 +117,7 @@ class ProviderReport(msgspec.Struct, frozen=True):
     :param hostless: the object is to get a host from a pool, and has none.
     :param exit_status: of the command that has failed on the host; 0 if it names none.
     :param broke_off: a guarded join has failed in a way that may have left its kubelet running.
+    :param join: what it says of the join; None if it says nothing about that.
     :param provider_id: the providerID that k0smotron gives the host from its pool after a join that succeeds.
     """
 
@@ -124,6 +127,7 @@ class ProviderReport(msgspec.Struct, frozen=True):
     hostless: bool = False
     exit_status: int = 0
     broke_off: bool = False
+    join: Join | None = None
     provider_id: str = ""
 
 
@@ -335,7 +339,7 @@ class Snapshot(msgspec.Struct, frozen=True, dict=True):
         notable = machine and (
             machine.node_problem or machine.guarded or is_on_former_server(machine, self.spec.server)
         )
-        if self.stored.host is NO_EVIDENCE and not notable:
+        if self.stored.host is NO_EVIDENCE and not notable and not self.clean_up_impossible:
             return NO_EVIDENCE
         provider_report = self.answers.provider_report or ProviderReport()
         machine_hash = None if machine is None else machine.head.annotations.get(names.ANNOTATION_TEMPLATE_HASH)
@@ -350,6 +354,8 @@ class Snapshot(msgspec.Struct, frozen=True, dict=True):
             pooled=self.spec.pooled,
             joined_by_job=self.spec.joins_by_job and machine_hash == self.spec.template_hash,
             join_broke_off=provider_report.broke_off,
+            join=self._reported_join(),
+            clean_up_impossible=self.clean_up_impossible,
             join_provider_id=provider_report.provider_id,
             leaving=is_leaving(self.head),
             schedule=self.world.resolution,
@@ -359,6 +365,25 @@ class Snapshot(msgspec.Struct, frozen=True, dict=True):
             due_back=self.due_back,
         )
         return follow_host(self.stored.host, facts)
+
+    def _reported_join(self) -> Join | None:
+        """B18.12: return what this run has read about the join. None can begin without bootstrap data."""
+        report, machine = self.answers.provider_report, self.machine
+        if report is None or machine is None or machine.bootstrap_data in ("", names.NO_BOOTSTRAP_DATA):
+            return None
+        child = self.awaited
+        return report.join if child is not None and child.role is ChildRole.INFRASTRUCTURE else None
+
+    @property
+    def clean_up_impossible(self) -> bool:
+        """B9.8: whether k0smotron waits in vain for the Cluster's infrastructure, as after a foreground deletion."""
+        cluster = self.world.cluster
+        lost = cluster.deleting and any(each.type == INFRASTRUCTURE_READY for each in cluster.unmet)
+        if not lost and cluster.exists is not Known.NO:
+            return False
+        # A restore may bring a Machine before its Cluster.
+        remotes = (child for child in self.owned_children if child.group_kind.kind == REMOTE_MACHINE)
+        return any(lost or child.deleting for child in remotes)
 
     @property
     def due_back(self) -> datetime | None:

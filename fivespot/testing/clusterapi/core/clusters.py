@@ -115,7 +115,11 @@ class ClusterCore:
             if owned and not machine.head.deleting:
                 await self._client.delete(MACHINES, machine.key, uid=machine.head.uid)
         if machines:
-            await self._report_deleting(obj, "WaitingForWorkersDeletion", f"{len(machines)} Machines still exist")
+            # In a foreground deletion the garbage collector removes the infrastructure without waiting for them.
+            lost = infrastructure.obj is None and "infrastructureRef" in (obj.decode().get("spec") or {})
+            also = [Condition("InfrastructureReady", "False", "ObjectDeleted")] if lost else []
+            message = f"{len(machines)} Machines still exist"
+            await self._report_deleting(obj, "WaitingForWorkersDeletion", message, *also)
         elif control_plane.obj is not None:
             await self._report_deleting(obj, "WaitingForControlPlaneDeletion", "the control plane still exists")
             await self._tracker.delete(control_plane)
@@ -125,8 +129,8 @@ class ClusterCore:
         else:
             await remove_finalizer(self._client, CLUSTERS, obj, FINALIZER)
 
-    async def _report_deleting(self, obj: Object, reason: str, message: str) -> None:
-        await self._write_status(obj, [Condition("Deleting", "True", reason, message)], {"phase": "Deleting"})
+    async def _report_deleting(self, obj: Object, reason: str, message: str, *also: Condition) -> None:
+        await self._write_status(obj, [*also, Condition("Deleting", "True", reason, message)], {"phase": "Deleting"})
 
     async def _write_status(self, obj: Object, conditions: list[Condition], status: Mapping[str, Any]) -> None:
         before = obj.decode().get("status") or {}

@@ -106,13 +106,42 @@ async def test_the_wait_for_a_receipt_fits_into_the_reserve_even_across_a_restar
 
 
 @pytest.mark.contract("B18.1")
-@pytest.mark.parametrize(
-    ("script", "vacated"), [({"node": {"create": False}}, NO_RECEIPT), ({"create": "Never"}, None)]
-)
-async def test_a_server_without_a_node_is_unconfirmed_only_if_it_was_provisioned(script, vacated):
+@pytest.mark.parametrize("script", [{"node": {"create": False}}, {"create": "Never"}], ids=["provisioned", "joining"])
+async def test_a_server_without_a_node_is_unconfirmed_if_it_may_have_joined(script):
     async with lent(script={"address": ADDRESS, **SSH, **script}) as night:
         await night.until(21)
-        assert night.vacated == vacated
+        assert night.vacated == NO_RECEIPT
+
+
+@pytest.mark.contract("B18.12")
+@pytest.mark.parametrize("how", ["kill switch", "deleted unseen"])
+async def test_a_machine_that_is_deleted_during_its_join_is_unconfirmed_until_the_next_join(how):
+    async with lent(script={"address": ADDRESS, **SSH, "createAfterSeconds": 240}) as night:
+        if how == "kill switch":
+            night.rig.edit(killSwitch=True)
+        else:
+            await night.stop_manager()
+            night.rig.of(night.rig.machines).delete()
+            night.rig.edit(enabled=False)
+            await night.until(3.5)
+            await night.start_manager()
+        await night.until(4)
+        assert (night.rig.present(), night.vacated) == ([], NO_RECEIPT)
+        assert "fivespot confirm" in " ".join(remedy.command for remedy in (await night.why()).remedies)
+        night.rig.edit(killSwitch=False, enabled=True)
+        await night.until(10)
+        assert night.vacated == GUARDED
+
+
+@pytest.mark.contract("B18.12")
+@pytest.mark.parametrize(("change", "vacated"), [({"providerID": "remote-machine://x"}, NO_RECEIPT), ({}, None)])
+async def test_a_further_attempt_that_succeeds_during_the_deletion_is_unconfirmed(change, vacated):
+    async with lent(script=failing(NO_CONNECTION) | {"deleteAfterSeconds": 60}) as night:
+        night.rig.edit(killSwitch=True)
+        await night.until(3.5)
+        night.rig.of(K0SMOTRON.machine).edit(**change)
+        await night.until(6)
+        assert (night.rig.present(), night.vacated) == ([], vacated)
 
 
 @pytest.mark.contract("B18.3", "B18.12")
@@ -120,7 +149,7 @@ async def test_a_server_without_a_node_is_unconfirmed_only_if_it_was_provisioned
     ("failure", "vacated"),
     [
         (exited(1), NO_RECEIPT),
-        (exited(190), NO_RECEIPT),
+        (exited(200), NO_RECEIPT),
         (f"{COMMAND_FAILED} wait: remote command exited without exit status or exit signal", NO_RECEIPT),
         (f"{JOIN_FAILED} bootstrap sentinel file not found", NO_RECEIPT),
         (exited(175), None),

@@ -5,6 +5,10 @@ from __future__ import annotations
 import pytest
 
 from fivespot.api import names
+from fivespot.contract.guard import CLEAN_UP_COMMAND
+from fivespot.runtime import Key
+from fivespot.runtime.client.responses import Propagation
+from fivespot.testing.clusterapi.core import CLUSTERS
 from support.nights import ADDRESS, K0SMOTRON, SCHEDULES, SSH, lent
 
 pytestmark = pytest.mark.virtual_time
@@ -213,3 +217,40 @@ async def test_a_server_that_stays_cut_off_is_not_back_on_time_after_its_next_wi
         await night.until(51)
         assert night.host.running
         assert night.returns == {"not confirmed": 1}
+
+
+async def delete_cluster(night, propagation):
+    client, key = night.rig.cluster.client, Key("default", "prod")
+    await client.delete(CLUSTERS, key, uid=(await client.get(CLUSTERS, key)).head.uid, propagation=propagation)
+
+
+@pytest.mark.contract("B9.8")
+@pytest.mark.parametrize("guard", [False, True])
+async def test_no_server_is_back_after_a_foreground_deletion_of_its_cluster(guard):
+    async with lent(guard=guard, script={"address": ADDRESS, "deleteAfterSeconds": 5, **SSH}) as night:
+        await delete_cluster(night, Propagation.FOREGROUND)
+        await night.until(5)
+        assert night.host.node
+        why = await night.why()
+        assert (why.needed, "back with its owner" in str(why.opening)) == (True, False)
+        clean_up, let_go = (remedy.command for remedy in why.remedies)
+        assert (clean_up, '"finalizers":null' in let_go) == (CLEAN_UP_COMMAND, True)
+
+        night.rig.of(K0SMOTRON.machine).patch(metadata={"finalizers": None})
+        await night.until(21)
+        assert (night.rig.present(), night.vacated) == ([], ("Unknown", "NotCleanedUp"))
+        assert night.returns == {"not confirmed": 1}
+        why = await night.why()
+        assert "back with its owner" not in str(why.opening)
+        *_, clean_up, confirm = (remedy.command for remedy in why.remedies)
+        assert (clean_up, confirm.startswith("fivespot confirm")) == (CLEAN_UP_COMMAND, True)
+
+
+@pytest.mark.contract("B9.8")
+@pytest.mark.parametrize("guard", [False, True])
+async def test_a_server_is_back_after_an_ordinary_deletion_of_its_cluster(guard):
+    async with lent(guard=guard, script={"address": ADDRESS, "deleteAfterSeconds": 5, **SSH}) as night:
+        await delete_cluster(night, Propagation.BACKGROUND)
+        await night.until(21)
+        assert not night.host.node
+        assert "back with its owner" in str((await night.why()).opening)
