@@ -2,19 +2,22 @@
 
 from __future__ import annotations
 
+import json
 from collections.abc import Callable, Mapping, Sequence
 from typing import Any, Final
 
 from fivespot.api import names
+from fivespot.runtime.objects import GroupKind
 
-from .reset import clean_up_field, leaves_reset_to_us, mark_command
-from .status import mapping_at, text_at
+from .reset import clean_up_field, leaves_reset_to_us, mark_command, reset_command
+from .status import mapping_at, text_at, value_at
 
 Taints = Sequence[Mapping[str, str]]
 
 KUBEADM_CONFIG: Final = "KubeadmConfig"
 K0S_WORKER_CONFIG: Final = "K0sWorkerConfig"
 REMOTE_MACHINE: Final = "RemoteMachine"
+POOLED_REMOTE_MACHINE: Final = GroupKind("infrastructure.cluster.x-k8s.io", "PooledRemoteMachine")
 
 NEED_VERSION: Final = frozenset({KUBEADM_CONFIG, "TinkerbellMachine"})
 """Kinds whose provider accepts a Machine without ``spec.version``, and then never starts it."""
@@ -137,6 +140,23 @@ def clean_up_problem(spec: Mapping[str, Any]) -> str:
         f"nothing would reset the server after a lending: in spec.infrastructureSpec.spec, {remedy}, or write "
         f"{field}: [] if something else resets it"
     )
+
+
+def pool_reset(spec: Mapping[str, Any]) -> str:
+    """B2.13: return the list that each entry of a ScheduledMachine's pool needs; "" if none needs one."""
+    infrastructure, bootstrap = mapping_at(spec, "infrastructureSpec"), mapping_at(spec, "bootstrapSpec")
+    pooled = infrastructure.get("kind") == REMOTE_MACHINE and text_at(infrastructure, "spec", "pool")
+    if not pooled or bootstrap.get("kind") in RESET_BY_K0SMOTRON:
+        return ""
+    if bootstrap.get("kind") != KUBEADM_CONFIG:
+        return "[COMMANDS THAT STOP THE AGENT AND END ITS CONTAINERS]"
+    guarded = value_at(spec, "handback", "enforceOnHost") is True
+    return json.dumps([reset_command(mapping_at(bootstrap, "spec"), guarded=guarded)])
+
+
+def describe_bare_entry(entry: str, field: str, commands: str) -> str:
+    """Name a pool's entry that has no list, and the line to add. A long line leaves a condition room for few words."""
+    return f"nothing would reset PooledRemoteMachine {entry}: to its spec.machine, add {field}: {commands} or an empty list"
 
 
 def registration_labels(

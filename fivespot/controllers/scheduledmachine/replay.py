@@ -104,6 +104,7 @@ def _snapshot(
         shortest_grace=read_shortest_grace(stored.raw),
         siblings=reported_siblings(stored),
         booking=reported_booking(head.annotations, stored.raw, clock.now()),
+        pool_problem=_reported_pool_problem(spec, Status(stored.raw)),
     )
     if stored.launch_check is not None and stored.raw.get("observedGeneration") == head.generation:
         # The controller's dry runs count, although it may see other details of the CRDs than this user.
@@ -112,6 +113,11 @@ def _snapshot(
     unseen = not head.deleting and names.FINALIZER not in head.finalizers and not stored.phase
     waits = due_wait(snapshot.world.resolution, snapshot.now)
     return replace(snapshot, fresh=unseen and not snapshot.paused, due_wait=waits)
+
+
+def _reported_pool_problem(spec: SpecView, status: Status) -> str:
+    launchable = status.condition(ConditionType.LAUNCHABLE)
+    return launchable.message if spec.pool_reset and launchable.reason == Reason.NO_CLEAN_UP else ""
 
 
 def _with_reported_backoff(snapshot: Snapshot, plan: Plan) -> tuple[Plan, bool]:

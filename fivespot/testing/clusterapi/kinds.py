@@ -114,7 +114,7 @@ class PooledHost(_Model):
     """A host of a pool."""
 
     pool: str
-    machine: _Host
+    machine: Annotated[_Host, preserve_unknown_fields()]
 
 
 class Endpoint(_Model):

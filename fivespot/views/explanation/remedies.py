@@ -294,7 +294,10 @@ def _for_unlaunchable_machine(evaluated: Evaluated) -> Iterator[Remedy]:
     head, launch = evaluated.snapshot.head, evaluated.status.condition(ConditionType.LAUNCHABLE)
     if not launch.is_false or head.deleting:
         return
-    if launch.reason in _FAULTS_OF_SPEC:
+    if launch.reason == Reason.NO_CLEAN_UP and launch.message == evaluated.snapshot.pool_problem:
+        advice = "add that line to each entry of its pool that has none; for a command that does it"
+        yield Remedy("CheckPool", advice, f"fivespot doctor -n {head.namespace} --check hosts")
+    elif launch.reason in _FAULTS_OF_SPEC:
         yield edit_spec("EditSpec", "correct its spec", head)
     elif launch.reason == Reason.CLUSTER_NOT_READY:
         yield Remedy(

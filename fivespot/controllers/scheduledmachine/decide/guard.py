@@ -49,7 +49,7 @@ def with_join_report(snapshot: Snapshot, plan: Plan) -> Plan:
         return plan
     child, spec = snapshot.awaited, snapshot.spec
     # An instance in a cloud goes with its Machine.
-    server_stays = spec.pooled or (spec.server is not None and bool(spec.server.endpoint))
+    server_stays = bool(spec.pool) or (spec.server is not None and bool(spec.server.endpoint))
     joining = child is not None and child.role is ChildRole.INFRASTRUCTURE and server_stays
     if child is not None and not child.machine_uid and not plan.want.down:
         # k0smotron begins no join before Cluster API has adopted its object, and the adoption causes a run.

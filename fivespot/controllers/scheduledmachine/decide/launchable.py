@@ -100,8 +100,8 @@ def unfit_spec(snapshot: Snapshot) -> tuple[Reason, str] | None:
         return Reason.VERSION_INVALID, problem
     if snapshot.spec.guard_problem:
         return Reason.GUARD_UNSUPPORTED, snapshot.spec.guard_problem
-    if snapshot.spec.clean_up_problem:
-        return Reason.NO_CLEAN_UP, snapshot.spec.clean_up_problem
+    if problem := snapshot.spec.clean_up_problem or snapshot.pool_problem or "":
+        return Reason.NO_CLEAN_UP, problem
     if problem := access_problem(snapshot):
         return Reason.NO_WORKLOAD_ACCESS, problem
     if snapshot.siblings.same_address:
@@ -198,7 +198,7 @@ def _is_known(snapshot: Snapshot) -> bool:
     world = snapshot.world
     if spec_problems(snapshot) or world.capi.installed is Known.NO:
         return True
-    if snapshot.restored_machine is not None:
+    if snapshot.restored_machine is not None or snapshot.pool_problem is None:
         return False
     facts = (world.capi.installed, world.cluster.exists, world.templates.usable, world.machine_known)
     return Known.UNKNOWN not in facts and (world.children_known is not Known.UNKNOWN or world.children_error)

@@ -337,6 +337,8 @@ def _missing_prerequisite(snapshot: Snapshot, pending: Plan) -> Plan | None:
         return _cannot_create(snapshot, world.templates.why)  # B2.4
     if (unfit := unfit_spec(snapshot)) is not None:
         return _cannot_create(snapshot, unfit[1])
+    if snapshot.pool_problem is None:
+        return waiting(snapshot, pending.verdict, pending.want, "PooledRemoteMachines are not listed yet")
     return None
 
 

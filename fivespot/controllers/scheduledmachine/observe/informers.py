@@ -7,7 +7,7 @@ from functools import partial
 
 from fivespot.api import names
 from fivespot.contract import SCHEDULE_PROJECTION
-from fivespot.lending.child_kinds import REMOTE_MACHINE
+from fivespot.lending.child_kinds import POOLED_REMOTE_MACHINE, REMOTE_MACHINE
 from fivespot.lending.cluster_api import CLUSTER, CLUSTER_KIND, MACHINE, MACHINE_KIND, machine_version, read_machine
 from fivespot.lending.host_status import UnconfirmedHandback
 from fivespot.lending.kinds import SCHEDULED_MACHINES
@@ -29,6 +29,7 @@ from fivespot.runtime.cache.informer import Subscription
 from fivespot.runtime.errors import ProtocolError
 from fivespot.runtime.objects import KindState
 
+from .pools import Pools
 from .protocols import NamedKind
 from .rejoins import Rejoins
 from .servers import ServerUsers
@@ -45,6 +46,8 @@ from .sources import (
     schedule_changed,
     schedule_value,
 )
+
+_REMOTE_KIND = GroupKind(POOLED_REMOTE_MACHINE.group, REMOTE_MACHINE)
 
 
 class MachineInformers:
@@ -79,6 +82,7 @@ class MachineInformers:
         )
         self.servers = ServerUsers(self.scheduled_machines, lambda: self._machines, self._children.informers, enqueue)
         self._rejoins = Rejoins(self.scheduled_machines, self.servers)
+        self.pools = Pools(cache, self._pool_changed)
         # The CRDs as decisions last saw them, until no machine names the kind any more.
         self._required: dict[GroupKind, KindFacts] = {}
         self._groups: dict[GroupKind, Subscription] = {}
@@ -227,6 +231,11 @@ class MachineInformers:
             predicate = None if group_kind.kind == REMOTE_MACHINE and self._joins(change.key) else child_changed
             self._controller.deliver(group_kind, change, mapper=self._by_name, predicate=predicate)
 
+    def _pool_changed(self, namespace: str) -> None:
+        for key in self.scheduled_machines.keys_by_index(INDEX_KIND, str(_REMOTE_KIND)):
+            if namespace in ("", key.namespace):
+                self._enqueue(key, 0.0)
+
     def _joins(self, key: Key) -> bool:
         """Whether a guarded Machine of this name is not provisioned yet."""
         found = None if self._machines is None else self._machines.get(key)
@@ -246,6 +255,7 @@ class MachineInformers:
     def _group_changed(self, group: str) -> None:
         self._schedules.close_gone(self._kinds.lookup)
         self._children.close_gone(self._kinds.lookup)
+        self.pools.definitions_changed()
         if group == names.CLUSTER_API_GROUP:
             self.enqueue_all()
         for group_kind, before in list(self._required.items()):
@@ -273,6 +283,8 @@ class MachineInformers:
             if not self.scheduled_machines.keys_by_index(INDEX_KIND, str(group_kind)):
                 self._schedules.close(group_kind)
                 self._children.close(group_kind)
+                if group_kind == _REMOTE_KIND:
+                    self.pools.close()
                 self._required.pop(group_kind, None)
                 if (subscription := self._groups.pop(group_kind, None)) is not None:
                     subscription.close()

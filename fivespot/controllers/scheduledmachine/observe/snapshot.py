@@ -258,6 +258,7 @@ class Snapshot(msgspec.Struct, frozen=True, dict=True):
     :param leading_for: seconds for which this process has been watching.
     :param booking: the server's first booking that is in force or still to come, on any of its ScheduledMachines.
     :param rejoined: uids of past Machines whose server has joined again for another ScheduledMachine.
+    :param pool_problem: why nothing would reset a host of its pool; None while the pool is not listed.
     """
 
     now: datetime
@@ -289,6 +290,7 @@ class Snapshot(msgspec.Struct, frozen=True, dict=True):
     leading_for: float = math.inf
     booking: Booking | None = None
     rejoined: frozenset[str] = frozenset()
+    pool_problem: str | None = ""
 
     @cached_property
     def verdict(self) -> EffectiveVerdict:
@@ -351,7 +353,7 @@ class Snapshot(msgspec.Struct, frozen=True, dict=True):
                 (child.head for child in self.owned_children if child.role is ChildRole.INFRASTRUCTURE), None
             ),
             server=self.spec.server,
-            pooled=self.spec.pooled,
+            pooled=bool(self.spec.pool),
             joined_by_job=self.spec.joins_by_job and machine_hash == self.spec.template_hash,
             join_broke_off=provider_report.broke_off,
             join=self._reported_join(),

@@ -111,6 +111,7 @@ class SnapshotSource:
             booking=earlier(read_booking(annotations, now), siblings.booking) if annotations else siblings.booking,
             leading_for=running,
             rejoined=self._informers.rejoined(obj.key, unconfirmed) if unconfirmed else frozenset(),
+            pool_problem=self._informers.pools.problem(namespace, spec),
         )
         if record.inherited:
             # Hand-backs that are in status by now, or have ended, must not be added again.

@@ -19,7 +19,7 @@ from fivespot import api
 from fivespot.contract import Reference
 from fivespot.contract.handback import Handback
 from fivespot.controllers.large_objects import DEEPEST, around_spec
-from fivespot.lending.child_kinds import NEED_VERSION, REGISTER_TAINTS, clean_up_problem
+from fivespot.lending.child_kinds import NEED_VERSION, REGISTER_TAINTS, clean_up_problem, pool_reset
 from fivespot.lending.control_inputs import (
     Switches,
     read_switches,
@@ -63,7 +63,8 @@ class SpecView(Switches, frozen=True):
     :param protected: the spec asks for emergency reclaim, by which the server itself can end the lending.
     :param kata: the bootstrap object gets the copy of the Kata configuration.
     :param kata_pending: not None while there is no such copy yet: why, or "" if it is just being made.
-    :param pooled: a pool chooses the server.
+    :param pool: the pool that chooses the server. Each of its entries needs a list such as ``pool_reset``, unless
+        that is "".
     :param guarded: new machines get the guard, a script that stops the Pods at the deadline; ``guard_problem`` says why
         they cannot.
     :param clean_up_problem: why nothing would reset the server after a lending.
@@ -88,7 +89,8 @@ class SpecView(Switches, frozen=True):
     handback: Handback | None = None
     ready_timeout: timedelta | None = None
     server: Server | None = None
-    pooled: bool = False
+    pool: str = ""
+    pool_reset: str = ""
     guarded: bool = False
     guard_problem: str = ""
     clean_up_problem: str = ""
@@ -215,7 +217,8 @@ def read_spec(body: Mapping[str, Any], *, validated: bool = False) -> SpecView:
         handback=read_handback(spec),
         ready_timeout=optional_duration(spec.get("readyTimeout")) or None,
         server=server_of(spec),
-        pooled=bool(_mapping(_mapping(spec.get("infrastructureSpec")).get("spec")).get("pool")),
+        pool=_text(_mapping(_mapping(spec.get("infrastructureSpec")).get("spec")).get("pool")),
+        pool_reset=share(pool_reset(spec)),
         guarded=guarded,
         guard_problem=guard_problem(spec) if guarded and not problems else "",
         clean_up_problem=clean_up_problem(spec),
