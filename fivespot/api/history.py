@@ -40,6 +40,8 @@ class CurrentPeriod(ApiModel):
     """Whether its window has ended, and it was ready for under a tenth of it."""
     deadline: Timestamp | None = None
     """Time by which its hand-back has to end, once that has begun."""
+    withheld: bool | None = None
+    """Whether the owner kept the server from joining when it was last wanted."""
 
 
 class HistoryDetail(ApiModel):

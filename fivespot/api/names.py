@@ -240,6 +240,7 @@ class Reason(StrEnum):
     WINDOW_SKIPPED = "WindowSkipped"
     WAITING_FOR_TURN = "WaitingForTurn"
     SERVER_TAKEN_BACK = "ServerTakenBack"
+    TAKEN_BACK_ON_HOST = "TakenBackOnHost"
     BOOKED = "Booked"
     RECLAIM_MALFORMED = "ReclaimMalformed"
     HOSTS_SETTLED = "HostsSettled"

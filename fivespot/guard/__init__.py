@@ -6,11 +6,12 @@ The folder ``host`` has the shell files. Begin with ``fivespot-host``.
 """
 
 from .bootstrap import Target, clean_up_command, with_clean_up, with_guard
-from .refusals import REFUSALS
+from .refusals import REFUSALS, TAKEN_BACK
 from .unsupported import why_no_script, why_unsupported
 
 __all__ = [
     "REFUSALS",
+    "TAKEN_BACK",
     "Target",
     "clean_up_command",
     "why_no_script",

@@ -25,6 +25,9 @@ _OTHER_NODE: Final = (
 _NEXT_WINDOW: Final = "wait for the next window"
 _UNCHANGED_DATA: Final = "check that nothing changes or skips the commands of the bootstrap data"
 
+TAKEN_BACK: Final = 179
+"""This refusal is the owner's wish, and no fault."""
+
 REFUSALS: Final = {
     170: Refusal("the commands do not run as root", "set useSudo, and allow the user sudo without a password"),
     171: Refusal("the server does not run systemd", _WITHOUT_GUARD),
@@ -35,7 +38,9 @@ REFUSALS: Final = {
     176: Refusal("other containers run in the Pods' cgroup or in containerd's namespace k8s.io", _OTHER_NODE),
     177: Refusal("the server is a k0s controller", _OTHER_NODE),
     178: Refusal("another kubelet, such as that of k3s, runs on the server or has left Pods there", _OTHER_NODE),
-    179: Refusal("the owner has taken the server back", "wait for the time that fivespot-host status prints there"),
+    TAKEN_BACK: Refusal(
+        "the owner has taken the server back", "wait for the time that fivespot-host status prints there"
+    ),
     180: Refusal("this lending has already ended on the server", _NEXT_WINDOW),
     181: Refusal("the server is still lent", f"if nothing else lends it, run {TAKE_BACK_COMMAND} there"),
     182: Refusal("the reset after the last lending has failed", "run kubeadm reset or k0s reset on the server"),

@@ -58,6 +58,7 @@ class Period(msgspec.Struct, gc=False, omit_defaults=True, rename="camel"):
     :param ready_seconds: the time ready before ``ready_since``.
     :param brief: its window has ended, and it was ready for under a tenth of it.
     :param deadline: by when its hand-back has to end, once that has begun.
+    :param withheld: the owner kept the server from joining when it was last wanted.
     """
 
     wanted: _Instant
@@ -77,6 +78,7 @@ class Period(msgspec.Struct, gc=False, omit_defaults=True, rename="camel"):
     ready_seconds: Annotated[int, msgspec.Meta(ge=0, le=2**31)] = 0
     brief: bool = False
     deadline: _Instant | None = None
+    withheld: bool = False
 
     def time_ready(self, now: datetime) -> timedelta:
         """Return for how long it has been ready in all."""
@@ -123,7 +125,9 @@ class Period(msgspec.Struct, gc=False, omit_defaults=True, rename="camel"):
             return Start.NONE
         if self.ready or self.ready_since:
             return Start.BRIEF if self.brief else Start.ON_TIME
-        return Start.PENDING if self.unwanted is None else Start.MISSED
+        if self.unwanted is None:
+            return Start.PENDING
+        return Start.NONE if self.withheld else Start.MISSED
 
     def _stay_outcome(self) -> Stay:
         if self.ready is None:

@@ -56,6 +56,7 @@ class Facts(msgspec.Struct, frozen=True, gc=False, kw_only=True):
     :param missed: what exists has outlasted a deadline that nobody saw pass.
     :param returned: what was recorded as gone is in use again, so its hand-back was late after all.
     :param requested: since when nothing has kept it down on purpose.
+    :param withheld: its Machine cannot start, because the owner keeps the server.
     :param watched_for: seconds for which this manager has been leading. A longer teardown is no basis for advice.
     :param stalled: its removal needs a person, or did when the stored history was written.
     :param unwatched: if nothing exists any more, it is not known whether it went in time.
@@ -82,6 +83,7 @@ class Facts(msgspec.Struct, frozen=True, gc=False, kw_only=True):
     missed: bool = False
     returned: bool = False
     requested: datetime | None = None
+    withheld: bool = False
     watched_for: float = math.inf
     stalled: bool = False
     unwatched: bool = False
@@ -158,6 +160,8 @@ class _Update:
             self._note_readiness(period)
             self._note_removal(period)
             self._note_lateness(period)
+            if period.unwanted is None:
+                period.withheld = self._facts.withheld
 
     def _begin(self, previous: Period | None) -> None:
         inherits_removal = previous is not None and previous.gone is None
@@ -338,7 +342,7 @@ class _Update:
     def _measure_start(self, period: Period, ready: datetime) -> None:
         requested = max(period.wanted, self._facts.requested or period.wanted)
         seconds = (ready - requested) // _SECOND
-        if seconds <= 0 or period.late_start:
+        if seconds <= 0 or period.late_start or period.withheld:
             return
         month = month_of(ready)
         longest = self._history.counted(month).longest_start

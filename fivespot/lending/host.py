@@ -97,6 +97,11 @@ class Host(msgspec.Struct, frozen=True):
         """When the server of the present or last Machine was free, by its receipt."""
         return None if self.evidence is None else self.evidence.vacated_time
 
+    @property
+    def taken_back(self) -> bool:
+        """B12.11: whether the server has refused the last attempt to join, because its owner has taken it back."""
+        return self.evidence is not None and self.evidence.join == Join.TAKEN_BACK
+
 
 NO_EVIDENCE: Final = Host()
 
@@ -152,15 +157,19 @@ def follow_host(known: Host, facts: HostFacts) -> Host:
         evidence = _observe_machine(evidence, machine, facts)
         unconfirmed = tuple(each for each in unconfirmed if not _is_superseded(each, machine))
     elif evidence is not None and _window_is_over(evidence, facts):
-        evidence = _without_window(evidence)
+        evidence = replace(_without_window(evidence), join="")
     elif evidence is not None:
         evidence = _with_close(evidence, facts)
 
     moved = machine is not None and is_on_former_server(machine, facts.server)
-    if evidence is not None and not (evidence.guarded or evidence.unconfirmed_reason or evidence.window_start or moved):
+    if evidence is not None and not (moved or _is_notable(evidence)):
         evidence = None
     still_unconfirmed = (each for each in unconfirmed if each.machine_uid not in facts.settled)
     return Host(evidence, tuple(_escalate_silent_handback(each, facts) for each in still_unconfirmed))
+
+
+def _is_notable(evidence: HostStatus) -> bool:
+    return bool(evidence.guarded or evidence.unconfirmed_reason or evidence.window_start or evidence.join)
 
 
 def is_on_former_server(machine: MachineView, named: Server | None) -> bool:
@@ -254,8 +263,9 @@ def _escalate_silent_handback(handback: UnconfirmedHandback, facts: HostFacts) -
 
 
 def _after_machine_gone(evidence: HostStatus) -> HostStatus:
-    """Keep what outlasts a Machine: its receipt, and the window that a replacement belongs to."""
-    return replace(_without_unconfirmed(evidence), guarded=evidence.vacated_time is not None, stop_time=None)
+    """Keep what outlasts a Machine: its receipt, a take-back, and the window that a replacement belongs to."""
+    join = evidence.join if evidence.join == Join.TAKEN_BACK else ""
+    return replace(_without_unconfirmed(evidence), guarded=evidence.vacated_time is not None, stop_time=None, join=join)
 
 
 def _without_unconfirmed(evidence: HostStatus) -> HostStatus:
@@ -284,6 +294,8 @@ def _observe_machine(evidence: HostStatus | None, machine: MachineView, facts: H
         return replace(evidence, unconfirmed_reason=Reason.NOT_CLEANED_UP.value)
     if guard is not None:
         return _observe_guarded(evidence, machine, guard, facts)
+    join = _latest_join(evidence, machine, facts)
+    evidence = replace(evidence, join=join if join == Join.TAKEN_BACK else "")
     persistent_host = bool(evidence.provider_id) or (server is not None and bool(server.endpoint))
     unconfirmed = persistent_host and _was_not_ready(evidence, machine, facts.infrastructure)
     return replace(evidence, unconfirmed_reason=Reason.NODE_NOT_READY.value if unconfirmed else "")

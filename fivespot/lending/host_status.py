@@ -26,6 +26,8 @@ class Join(StrEnum):
     NONE = ""
     UNDER_WAY = "UnderWay"
     """The provider may be running it, or has just finished it."""
+    TAKEN_BACK = "TakenBack"
+    """The server has refused it, because its owner has taken it back there."""
 
 
 class LentServer(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True, rename="camel"):

@@ -518,6 +518,9 @@ spec:
                         type: string
                         format: date-time
                         maxLength: 64
+                      withheld:
+                        description: Whether the owner kept the server from joining when it was last wanted.
+                        type: boolean
                   periods:
                     description: 'Up to 14 past periods, one a line: the time wanted; the seconds from then until
                       ready, unwanted and gone, or a dash for never; late-start and late-handback where they apply.'

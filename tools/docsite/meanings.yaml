@@ -156,6 +156,7 @@ reasons:
   UnknownFields: A template has a field that its kind does not have. The object is created without it.
   VersionInvalid: The Machine's Kubernetes version is incomplete, or missing where a provider needs one.
   WaitingForDeletion: Objects of the previous machine still have the name.
+  TakenBackOnHost: The server refuses the join, because its owner has run `fivespot-host take-back`. The provider keeps trying, and the start is neither late nor missed.
   WaitingForTurn: As many hosts of its set are starting as `maxStarting` allows. A member that moves to another server also waits like this until its bookings have ended.
 
   # Common to schedules

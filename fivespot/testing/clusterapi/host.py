@@ -11,6 +11,7 @@ from datetime import datetime, timedelta
 from typing import Final, Literal
 
 from fivespot.contract.guard import STOP_NEVER, STOP_NOW, Receipt, StopCause, read_time_label
+from fivespot.guard import TAKEN_BACK
 from fivespot.lending.guard_marks import GuardMark
 
 HostFault = Literal["sshd down", "cut off", "off"]
@@ -92,7 +93,7 @@ class SimulatedHost:
         if self.fault is not None:
             return "the host cannot be reached over SSH"
         if guard is not None and guard.window_start == self._refused_window:
-            return "the owner has taken this host back for the rest of the window"
+            return f"failed to run command: Process exited with status {TAKEN_BACK}"
         if guard is not None and self.guarded and self.running:
             return "another lending still runs on this host"
         self.node = node

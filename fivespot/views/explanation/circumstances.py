@@ -181,7 +181,7 @@ def _progress(evaluated: Evaluated) -> Fact:
     machine, plan = evaluated.snapshot.machine, evaluated.plan
     if plan.reason == Reason.MACHINE_CREATED and machine is None:
         return Fact(Claim.MANAGER_IS_NEXT, words="create")
-    if machine is None or plan.stalled:
+    if machine is None or plan.stalled or plan.reason == Reason.TAKEN_BACK_ON_HOST:
         return _quoting(Claim.REMARK, plan.message)
     if machine.deleting:
         if machine.tearing_down:

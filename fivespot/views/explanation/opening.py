@@ -212,7 +212,8 @@ def _joining(facts: Circumstances, health: Health) -> Fact:
     if not facts.running and status.message_reason == Reason.WAITING_FOR_SERVER:
         return Fact(Claim.WAITS_FOR_SERVER)
     has_failed = health.problem(Code.FAILED) is not None
-    if not (facts.running or has_failed) or facts.blocker is Blocker.CLUSTER_API:
+    is_withheld = status.message_reason == Reason.TAKEN_BACK_ON_HOST
+    if not (facts.running or has_failed) or is_withheld or facts.blocker is Blocker.CLUSTER_API:
         return Fact(Claim.WAITS_TO_JOIN, since)
     return Fact(Claim.FAILS_TO_JOIN if late is not None or has_failed else Claim.JOINING, since)
 

@@ -39,7 +39,7 @@ def _cause(member: LendingSummary) -> tuple[str, str] | None:
         causes.append((status.decided_by, "it is leaving the set"))
     elif status.decided_by in OUTRANK_SCHEDULE:
         causes.append((status.decided_by, status.condition(ConditionType.SCHEDULED).message))
-    elif status.message_reason in (Reason.WAITING_FOR_TURN, Reason.WAITING_FOR_SERVER):
+    elif status.message_reason in (Reason.WAITING_FOR_TURN, Reason.WAITING_FOR_SERVER, Reason.TAKEN_BACK_ON_HOST):
         causes.append((status.message_reason, status.message))
     if (held := member.health.problem(Code.HELD)) is not None:
         causes.append((held.reason, held.message))

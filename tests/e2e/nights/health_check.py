@@ -70,7 +70,7 @@ def taken_back_after_the_replacement(lending: Lending, outage: Outage) -> None:
     lending.host.run("fivespot-host take-back")
     lending.free_from = time.time()
     lending.host.reconnect()
-    lending.until(lambda: "refused the join" in lending.status.message, "the guard refuses the new Machine")
+    lending.until(lambda: lending.status.reason == "TakenBackOnHost", "the guard refuses the new Machine")
 
 
 CASES = (returns_before_the_deadline, stays_cut_off, reclaimed_after_the_replacement, taken_back_after_the_replacement)

@@ -217,6 +217,8 @@ def _check_readiness(snapshot: Snapshot, plan: Plan) -> Timeliness:
         return Timeliness(_still_late(snapshot, NODE_LOST, NOT_READY_IN_TIME), start_requested=stored.start_requested)
     if machine is None and _start_is_suspended(snapshot, plan):
         return _ON_TIME
+    if machine is not None and snapshot.host.taken_back:
+        return _ON_TIME
     # In Cluster API's v1beta1 a Machine stays ready while it is deleted.
     if machine is not None and machine.ready and not machine.deleting:
         return _ON_TIME

@@ -50,6 +50,7 @@ from .stalls import while_removing, while_starting
 # The same message for a Machine that was just created and one that was found, so that the run after a creation writes
 # nothing.
 _WAITING_FOR_NODE = "waiting for the machine's node to be ready"
+_REFUSED_BY_OWNER = "its owner has taken the server back with fivespot-host take-back; it joins once that has ended"
 
 
 def decide_up(snapshot: Snapshot, verdict: EffectiveVerdict, want: Want) -> Plan:
@@ -110,7 +111,7 @@ def _check_start(snapshot: Snapshot, plan: Plan, machine: MachineView) -> Plan:
     if (due := give_up_time(snapshot, machine)) is not None and snapshot.now < due:
         plan = requeue_by(plan, due)
     plan = while_starting(snapshot, plan, machine)
-    if outdated and plan.reason == Reason.PROVISIONING_STALLED:
+    if outdated and plan.reason in (Reason.PROVISIONING_STALLED, Reason.TAKEN_BACK_ON_HOST):
         return _replace_outdated(snapshot, machine)
     return plan
 
@@ -224,13 +225,15 @@ def _active(snapshot: Snapshot, verdict: EffectiveVerdict, want: Want, machine: 
             steps = (*steps, PatchMachine(machine, annotations=(wake_up,), optional=True))
     if machine.ready:
         reason, message = Reason.MACHINE_READY, "the machine is up and its node is ready"
+    elif snapshot.host.taken_back:
+        reason, message = Reason.TAKEN_BACK_ON_HOST, _REFUSED_BY_OWNER
     else:
         details = machine.ready_message or machine.ready_reason
         reason, message = Reason.MACHINE_CREATED, _with_details(_WAITING_FOR_NODE, details)
     return Plan(
         want,
         verdict,
-        Phase.ACTIVE,
+        Phase.PENDING if snapshot.host.taken_back else Phase.ACTIVE,
         reason,
         message,
         steps=steps,

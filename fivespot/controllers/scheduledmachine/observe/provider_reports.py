@@ -10,7 +10,7 @@ import msgspec
 
 from fivespot.contract import clean
 from fivespot.controllers.redact import conceal_text
-from fivespot.guard import REFUSALS
+from fivespot.guard import REFUSALS, TAKEN_BACK
 from fivespot.lending.host_status import Join
 from fivespot.runtime import Object
 from fivespot.runtime.errors import ProtocolError
@@ -92,7 +92,7 @@ def read_provider_report(obj: Object) -> ProviderReport:
         hostless=bool(drawn.pool) and not drawn.address,
         exit_status=exit_status,
         broke_off=_join_broke_off(failure, exit_status),
-        join=_join(obj, reported.spec, failure),
+        join=Join.TAKEN_BACK if exit_status == TAKEN_BACK else _join(obj, reported.spec, failure),
         provider_id=clean(f"remote-machine://{drawn.address}:{drawn.port}", _LIMIT) if drawn.address else "",
     )
 

@@ -341,7 +341,8 @@ class Snapshot(msgspec.Struct, frozen=True, dict=True):
         notable = machine and (
             machine.node_problem or machine.guarded or is_on_former_server(machine, self.spec.server)
         )
-        if self.stored.host is NO_EVIDENCE and not notable and not self.clean_up_impossible:
+        join = self._reported_join()
+        if self.stored.host is NO_EVIDENCE and not (notable or join is Join.TAKEN_BACK or self.clean_up_impossible):
             return NO_EVIDENCE
         provider_report = self.answers.provider_report or ProviderReport()
         machine_hash = None if machine is None else machine.head.annotations.get(names.ANNOTATION_TEMPLATE_HASH)
@@ -356,7 +357,7 @@ class Snapshot(msgspec.Struct, frozen=True, dict=True):
             pooled=bool(self.spec.pool),
             joined_by_job=self.spec.joins_by_job and machine_hash == self.spec.template_hash,
             join_broke_off=provider_report.broke_off,
-            join=self._reported_join(),
+            join=join,
             clean_up_impossible=self.clean_up_impossible,
             join_provider_id=provider_report.provider_id,
             leaving=is_leaving(self.head),

@@ -266,6 +266,8 @@ def read_stored_children(body: Mapping[str, Any]) -> StoredStatus:
 
 
 def _awaits_node(stored: StoredStatus) -> bool:
+    if stored.host.taken_back:
+        return False
     return stored.node_ready is False and bool(stored.machine_uid) and stored.scheduled_reason == Want.ACTIVE
 
 

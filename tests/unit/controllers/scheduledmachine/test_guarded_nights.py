@@ -613,7 +613,7 @@ async def test_a_host_refuses_the_replacement_after_a_take_back_that_nobody_hear
         await night.until(5)
         night.host.recover()
         await night.until(12)
-        assert night.rig.is_up
+        assert (night.status.reason, night.status.has_machine) == ("TakenBackOnHost", True)
         assert not night.host.running
         await night.until(32)
         assert night.host.running
