@@ -28,6 +28,9 @@ BACK_OFF: Final = frozenset({REMOTE_MACHINE})
 RESET_BY_K0SMOTRON: Final = (K0S_WORKER_CONFIG, "K0sControllerConfig")
 """The bootstrap kinds whose servers k0smotron resets by itself."""
 
+K0SMOTRON_WORKERS: Final = 5
+"""The number of servers that k0smotron works on at a time, unless it has ``--concurrency``."""
+
 REMOTE_FINALIZER: Final = "remotemachine.k0smotron.io/finalizer"
 """k0smotron's, which it never removes from a RemoteMachine that got no host from its pool."""
 

@@ -262,7 +262,7 @@ def _away_without_end(machine: MachineRow, *, is_returning: bool) -> Standing:
     if machine.paused:
         return Standing("active", "Lent", "The people who run the cluster have paused its return.")
     if is_returning:
-        return Standing("grace", "On its way back", "It is being cleaned up.")
+        return Standing("grace", "On its way back", "It has yet to be cleaned up.")
     return Standing("active", "Lent", "No end is known yet.")
 
 

@@ -94,7 +94,7 @@ class Claim(Enum):
     DRAINING = "it is being drained"
     DRAIN_WAITS = "it is being drained, and Cluster API reports: {words}"
     REMOVAL_WAITS = "Cluster API reports: {words}"
-    CLEANING_UP = "its provider is cleaning the server up"
+    CLEAN_UP_AWAITED = "its provider has yet to report that it has cleaned the server up"
     SETTING_UP = "its provider has not finished setting the server up"
     NODE_STARTING = "the server is set up, and its node is not ready yet"
 

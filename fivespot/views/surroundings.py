@@ -16,6 +16,7 @@ from fivespot.lending.servers import Server
 from fivespot.runtime import ApiError, Key, Object
 from fivespot.views.blockers import Surroundings
 from fivespot.views.leaders import Leaders
+from fivespot.views.provider_queue import ProviderQueue
 from fivespot.views.reader import ClusterReader, schedule_state
 from fivespot.views.siblings import SiblingIndex, depends_on_siblings
 from fivespot.views.summaries import LendingSummary, ScheduleSummary
@@ -55,6 +56,7 @@ class LendingReader:
 
     def __init__(self, reader: ClusterReader, now: datetime, leaders: Leaders, listed: Iterable[Object] = ()) -> None:
         self._reader = reader
+        self.provider_queue = ProviderQueue(reader)
         self._now = now
         self._leaders = leaders
         self._schedules: dict[ScheduleId, ScheduleSummary | None] = {}

@@ -186,7 +186,7 @@ CLAIMS = {
     Claim.DRAINING: now("cordoned"),
     Claim.DRAIN_WAITS: now("cordoned"),
     Claim.REMOVAL_WAITS: now("leaves"),
-    Claim.CLEANING_UP: now("leaves"),
+    Claim.CLEAN_UP_AWAITED: now("leaves"),
     Claim.SETTING_UP: now("joins"),
     Claim.NODE_STARTING: now("joins"),
     Claim.BLOCKED: hedge,

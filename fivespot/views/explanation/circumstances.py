@@ -22,7 +22,7 @@ from fivespot.views.explanation.judge import Evaluated
 from fivespot.views.facts import Claim, Fact
 from fivespot.views.plain_words import plain
 from fivespot.views.times import Return, is_sure_to_lend
-from fivespot.views.wording import verdict_phrase
+from fivespot.views.wording import listed, verdict_phrase
 
 _MAX_TEXT_BYTES: Final = 1024
 
@@ -36,6 +36,7 @@ class Circumstances:
     :param overruled: something other than the schedule decides.
     :param hold: the clause on a hold, a pause or the administrator's stop, if there is one.
     :param progress: what a join or a hand-back waits for.
+    :param occupied: the servers that may keep its provider from an overdue clean-up, if there are such.
     :param unknown: why the present state cannot be judged. ``status`` is then the controller's last report.
     :param ending: the end of the present lending, unless something blocks it.
     :param may_go_on: a hold outlasts the window, so that the next window may prolong the lending.
@@ -52,6 +53,7 @@ class Circumstances:
     overruled: bool
     hold: str
     progress: Fact
+    occupied: Fact | None
     unknown: str
     ending: Return | None
     may_go_on: bool
@@ -81,6 +83,7 @@ def circumstances(evaluated: Evaluated, name: str, word: str, blocker: Blocker |
         overruled=not evaluated.plan.want.by_schedule,
         hold=clean(_describe_pause(evaluated, status), _MAX_TEXT_BYTES),
         progress=_quoting(Claim.REMARK, status.message) if unknown else _progress(evaluated),
+        occupied=_occupied(evaluated),
         unknown=clean(unknown, _MAX_TEXT_BYTES),
         ending=evaluated.ending if blocker in (None, Blocker.DUPLICATE) else None,
         may_go_on=evaluated.plan.verdict.active and bool(hold_end and close and close < hold_end),
@@ -185,7 +188,7 @@ def _progress(evaluated: Evaluated) -> Fact:
         return _quoting(Claim.REMARK, plan.message)
     if machine.deleting:
         if machine.tearing_down:
-            return Fact(Claim.CLEANING_UP)
+            return Fact(Claim.CLEAN_UP_AWAITED)
         if machine.deleting_message:
             return _quoting(Claim.DRAIN_WAITS if machine.draining else Claim.REMOVAL_WAITS, machine.deleting_message)
         begun = Claim.DRAINING if machine.draining else Claim.REMOVING
@@ -195,6 +198,13 @@ def _progress(evaluated: Evaluated) -> Fact:
     if machine.node_problem is not None and machine.node:
         return _quoting(Claim.PROBLEM, ": ".join(filter(None, ("its node is not ready", machine.node_problem.message))))
     return Fact(Claim.NODE_STARTING if machine.provider_id and not machine.misses_infrastructure else Claim.SETTING_UP)
+
+
+def _occupied(evaluated: Evaluated) -> Fact | None:
+    if not evaluated.occupying:
+        return None
+    others = listed([str(key) for key in evaluated.occupying])
+    return Fact(Claim.PROBLEM, words=f"k0smotron works on only a few servers at a time, and has not finished {others}")
 
 
 def _quoting(claim: Claim, message: str) -> Fact:

@@ -83,7 +83,8 @@ def opening(facts: Circumstances, health: Health) -> Opening:
     said, problem = problems[0]
     hold_is_harmless = health.problem(Code.HELD) and not health.late_back and not health.problem(Code.AT_RISK)
     hold = (_hold(facts, place),) if hold_is_harmless else ()
-    return Opening(facts.name, where, said, (*further[len(said) :], *hold, *overruling), problem)
+    occupied = (facts.occupied,) if facts.occupied is not None else ()
+    return Opening(facts.name, where, (*said, *occupied), (*further[len(said) :], *hold, *overruling), problem)
 
 
 def _last_reported(health: Health, place: Whereabouts) -> Fact:
@@ -190,7 +191,7 @@ def _returning(facts: Circumstances, health: Health) -> Iterator[Fact]:
     status, ending = facts.status, facts.ending
     failed = health.problem(Code.START_MISSED) or status.reason == Reason.MACHINE_CREATION_FAILED
     if failed and not status.node and not health.not_confirmed:
-        yield Fact(Claim.NOT_JOINED, words="is still to be" if facts.stuck else "is being")
+        yield Fact(Claim.NOT_JOINED, words="is still to be")
         return
     yield Fact(Claim.NOT_BACK if facts.stuck else Claim.STILL_LENT if facts.running else Claim.RETURNING)
     if health.problem(Code.AT_RISK) and status.handback_deadline is not None:

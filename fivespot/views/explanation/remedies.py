@@ -83,6 +83,7 @@ def remedies(evaluated: Evaluated, health: Health, blocker: Blocker | None, user
         yield from solving(_for_failing_schedule(evaluated), Code.NO_VERDICT, Code.AT_RISK, Code.OUT_OF_DATE)
     yield from solving(_for_failed_creation(evaluated), Code.FAILED, Code.NOT_LAUNCHABLE)
     if blocker not in (Blocker.MANAGER, Blocker.CLUSTER_API):
+        yield from solving(_for_occupied_provider(evaluated), Code.FAILED, Code.LATE)
         yield from solving(_for_stalled_provider(evaluated, health), Code.FAILED, Code.LATE)
         yield from solving((*_for_slow_machine(evaluated), *_for_late_machine(evaluated)), Code.LATE)
     yield from solving(_for_unlaunchable_machine(evaluated), Code.NOT_LAUNCHABLE, Code.UNKNOWN_FIELDS, Code.FAILED)
@@ -208,6 +209,15 @@ def _for_slow_machine(evaluated: Evaluated) -> Iterator[Remedy]:
         elif snapshot.machine.draining:
             advice = "wait for the Pods on its node, or delete them to get the server back now; to see which they are"
         yield Remedy("DescribeMachine", advice, f"kubectl -n {namespace} describe {MACHINES} {name}")
+
+
+def _for_occupied_provider(evaluated: Evaluated) -> Iterator[Remedy]:
+    if evaluated.occupying:
+        advice = (
+            "look on those servers for a command of k0smotron that hangs and end it, or raise k0smotron's "
+            "--concurrency; to see all that it has yet to join or clean up"
+        )
+        yield Remedy("CheckProvider", advice, f"kubectl get {MACHINES} -A")
 
 
 def _for_stalled_provider(evaluated: Evaluated, health: Health) -> Iterator[Remedy]:

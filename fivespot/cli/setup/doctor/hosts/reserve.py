@@ -16,6 +16,7 @@ from typing import Final
 
 from fivespot.cli.shared.cluster.provider_accounts import provider_accounts
 from fivespot.cli.shared.cluster.session import Session
+from fivespot.lending.child_kinds import K0SMOTRON_WORKERS
 from fivespot.lending.kinds import MACHINES, ScheduleId
 from fivespot.lending.status import items_at
 from fivespot.lending.timeouts import read_handback
@@ -25,7 +26,6 @@ from fivespot.views.checks.findings import CheckResult
 
 from .host import Host
 
-_DEFAULT_CONCURRENCY: Final = 5
 _RESET: Final = timedelta(seconds=20)
 """What one clean-up is assumed to take."""
 _DRAIN_CHECK: Final = timedelta(seconds=30)
@@ -61,4 +61,4 @@ async def _concurrency(session: Session) -> int:
             for container in items_at(deployment.decode(), "spec", "template", "spec", "containers"):
                 if given := re.search(r"--concurrency[= ]([1-9]\d{0,5})", " ".join(items_at(container, "args"))):
                     return int(given[1])
-    return _DEFAULT_CONCURRENCY
+    return K0SMOTRON_WORKERS
