@@ -70,9 +70,9 @@ keys:
   codes: [SshKeyMissing]
 hosts:
   finds: >-
-    Nothing would clean up a host of k0smotron, it has the address or name of one of the cluster's own nodes, a join
-    that was called off has left its Node, or it is lent and its Node has the name of another host. A note says if [too
-    many hosts](cluster-api.md#many-hosts) go back together.
+    Nothing would clean up a host of k0smotron, it has the address or name of one of the cluster's own nodes, a
+    missed clean-up or a join that was called off has left its Node, or it is lent and its Node has the name of another
+    host. A note says if [too many hosts](cluster-api.md#many-hosts) go back together.
   codes: [NoCleanUp, WrongServer, AlreadyANode, ReserveTooShort]
 machines:
   finds: >-

@@ -2,10 +2,14 @@
 
 import json
 import shlex
+from contextlib import contextmanager
 
 import pytest
 
 from fivespot.api import names
+from fivespot.contract.guard import CLEAN_UP_COMMAND
+from fivespot.lending.join_errors import REFUSED
+from fivespot.lending.reset import SPARE_ETCD
 from fivespot.runtime.resources import NAMESPACES, NODES
 from fivespot.testing.clusterapi import SIMULATED_REMOTE
 from fivespot.testing.clusterapi.core import CLUSTERS
@@ -103,27 +107,63 @@ def test_a_host_with_the_address_or_the_name_of_a_permanent_node_is_an_error(rig
     assert check(rig) == [("error", "AlreadyANode")] * 2
 
 
-@pytest.mark.parametrize(
-    ("joined_as", "spec", "ready", "left_over"),
-    [
-        ("desk-3", {}, "Unknown", True),
-        ("desk-3", {}, "False", True),
-        ("desk-3", {}, "True", False),
-        ("desk-3", {"providerID": "remote-machine://192.0.2.53:22"}, "Unknown", False),
-        ("worker", {}, "Unknown", False),
-    ],
-)
-def test_only_the_node_of_a_join_that_was_called_off_is_to_be_deleted(rig, joined_as, spec, ready, left_over):
+@contextmanager
+def registered(rig, joined_as="desk-3", ready="True", **spec):
+    """Have the Node ``ws-3`` at 192.0.2.53, as a kubelet registers it."""
     metadata = {"name": "ws-3", "labels": {"k0smotron.io/machine-name": joined_as}}
     addresses = [{"type": "InternalIP", "address": "192.0.2.53"}]
     status = {"addresses": addresses, "conditions": [{"type": "Ready", "status": ready}]}
     rig.do(rig.client.create(NODES, {"metadata": metadata, "spec": spec, "status": status}))
     try:
-        lend(rig, "desk-3", {"address": "192.0.2.53"})
-        assert check(rig) == [("warning" if left_over else "error", "AlreadyANode")]
-        assert ("kubectl delete node ws-3" in rig.run("doctor --check hosts").stdout) == left_over
+        yield
     finally:
         rig.of(NODES, "ws-3", "").delete()
+
+
+def findings(rig):
+    return rig.json(f"doctor -n {rig.namespace} --check hosts")["checks"][0]["findings"]
+
+
+@pytest.mark.parametrize(
+    ("joined_as", "spec", "ready", "severity", "left_over"),
+    [
+        ("desk-3", {}, "Unknown", "warning", True),
+        ("desk-3", {}, "False", "warning", True),
+        ("desk-3", {}, "True", "error", True),
+        ("desk-3", {"providerID": "remote-machine://192.0.2.53:22"}, "Unknown", "error", False),
+        ("worker", {}, "Unknown", "error", False),
+    ],
+)
+def test_only_the_node_that_a_lending_has_left_is_to_be_deleted(rig, joined_as, spec, ready, severity, left_over):
+    with registered(rig, joined_as, ready, **spec):
+        lend(rig, "desk-3", {"address": "192.0.2.53"})
+        assert check(rig) == [(severity, "AlreadyANode")]
+        [finding] = findings(rig)
+        assert (finding["command"] == "kubectl delete node ws-3") == left_over
+        assert (CLEAN_UP_COMMAND in str(finding), "off the list" in str(finding)) == (left_over, not left_over)
+
+
+@pytest.mark.parametrize(("bootstrap", "reset"), [("K0sWorkerConfig", "k0s reset"), ("KubeadmConfig", SPARE_ETCD)])
+def test_a_returned_node_is_found_by_its_label_alone_with_the_reset_for_an_earlier_release(rig, bootstrap, reset):
+    this_cluster = rig.api.get("v1", NAMESPACES.kind, "kube-system")["metadata"]["uid"]
+    rig.of(CLUSTERS, "prod").annotate({names.ANNOTATION_CONNECT: this_cluster})
+    with registered(rig):
+        lend(rig, "desk-3", {"address": "desk.example.com"}, bootstrap)
+        lend(rig, "weekends", {"address": "192.0.2.53"}, bootstrap)
+        [finding] = findings(rig)
+        assert ("desk-3" in finding["problem"], reset in str(finding)) == (True, True)
+
+
+@pytest.mark.parametrize("refused", [False, True])
+def test_a_returned_node_is_reported_at_night_if_the_server_refuses_the_join(rig, refused):
+    lend(rig, "desk-3", {"address": "192.0.2.53"})
+    status = {
+        "machineRef": {"name": "desk-3", "uid": "1"},
+        "message": f"the server {REFUSED}" if refused else "waiting",
+    }
+    rig.api.patch_status(names.API_VERSION, names.KIND, "desk-3", rig.namespace, status)
+    with registered(rig):
+        assert check(rig) == [("error", "AlreadyANode")] * refused
 
 
 @pytest.mark.parametrize(

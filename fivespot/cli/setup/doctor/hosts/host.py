@@ -6,6 +6,7 @@ from collections.abc import Mapping
 from typing import Any, NamedTuple
 
 from fivespot.lending.guard_marks import joins_by_job
+from fivespot.lending.join_errors import REFUSED
 from fivespot.lending.status import Status, mapping_at, text_at, value_at
 from fivespot.runtime import Object
 
@@ -35,3 +36,7 @@ class Host(NamedTuple):
     @property
     def has_machine(self) -> bool:
         return Status(self.obj.decode(truncate=True).get("status")).has_machine
+
+    @property
+    def join_refused(self) -> bool:
+        return REFUSED in Status(self.obj.decode(truncate=True).get("status")).message

@@ -1,4 +1,4 @@
-"""Finds hosts that are already nodes. k0smotron resets a host even if its join was refused."""
+"""Finds hosts that are already nodes: permanent ones that are listed by mistake, and what a lending has left."""
 
 from __future__ import annotations
 
@@ -8,8 +8,10 @@ from typing import Final
 from fivespot.api import names
 from fivespot.cli.shared.cluster.session import Session
 from fivespot.cli.shared.existing_cluster.workload import cluster_identity
-from fivespot.lending.child_kinds import MACHINE_NAME_LABEL
+from fivespot.contract.guard import CLEAN_UP_COMMAND
+from fivespot.lending.child_kinds import K0S_WORKER_CONFIG, MACHINE_NAME_LABEL
 from fivespot.lending.cluster_api import CLUSTER_KIND
+from fivespot.lending.reset import SPARE_ETCD
 from fivespot.lending.status import items_at, text_at
 from fivespot.runtime import Key, Object
 from fivespot.runtime.resources import NODES
@@ -18,6 +20,11 @@ from fivespot.views.checks.findings import CheckResult
 from .host import Host
 
 _MACHINE_OF_NODE: Final = ("cluster.x-k8s.io/cluster-namespace", "cluster.x-k8s.io/machine")
+_RESET_K0S: Final = (
+    "If that script is missing, release 0.11.0 or an earlier one has joined the server, and every join refuses it until "
+    "you run sudo systemctl stop k0sworker and sudo /usr/local/bin/k0s reset there, and reboot it."
+)
+_RESET_KUBEADM: Final = f"If that script is missing, run sudo kubeadm reset {SPARE_ETCD} there, and reboot it."
 
 
 async def check_nodes(session: Session, hosts: Sequence[Host], result: CheckResult) -> None:
@@ -28,43 +35,63 @@ async def check_nodes(session: Session, hosts: Sequence[Host], result: CheckResu
     by_address = {
         text_at(entry, "address"): node for node in nodes for entry in items_at(node.decode(), "status", "addresses")
     }
+    by_label = {_joined_as(node): node for node in nodes}
+    listed = {host.obj.key.name for host in hosts}
     for host in hosts:
         # Another port may be forwarded to another server.
         node = by_address.get(text_at(host.remote, "address")) if host.remote.get("port", 22) == 22 else None
         matched_by = "name" if node is None else "address"
-        if node is None and host.obj.key.name in by_name and await _joins_this_cluster(session, host):
-            node = by_name[host.obj.key.name]
+        named = by_label.get(host.obj.key.name) or by_name.get(host.obj.key.name)
+        if node is None and named is not None and await _joins_this_cluster(session, host):
+            node = named
         if node is None or _may_have_joined_as(host, node):
             continue
-        if _is_left_from_join(host, node):
+        if _joined_as(node) == host.obj.key.name:
             _report_leftover(host, node, result)
-        else:
+        elif _joined_as(node) not in listed:
             _report(host, node, matched_by, result)
 
 
-def _is_left_from_join(host: Host, node: Object) -> bool:
-    """k0smotron finishes a join whose Machine is gone, but sets no provider ID. Nothing deletes that Node."""
-    body = node.decode()
-    conditions = items_at(body, "status", "conditions")
-    ready = any(text_at(each, "type") == "Ready" and text_at(each, "status") == "True" for each in conditions)
-    joined_as_host = node.head.labels.get(MACHINE_NAME_LABEL) == host.obj.key.name
-    return joined_as_host and not text_at(body, "spec", "providerID") and not ready
+def _joined_as(node: Object) -> str:
+    """Return the Machine whose join has left a Node that no Machine has taken over; "" for any other Node.
+
+    A kubelet that missed its clean-up registers again in that way, and so does one whose join was called off.
+    """
+    taken_over = _machine_of(node).name or text_at(node.decode(), "spec", "providerID")
+    return "" if taken_over else node.head.labels.get(MACHINE_NAME_LABEL, "")
+
+
+def _is_ready(node: Object) -> bool:
+    conditions = items_at(node.decode(), "status", "conditions")
+    return any(text_at(each, "type") == "Ready" and text_at(each, "status") == "True" for each in conditions)
 
 
 def _report_leftover(host: Host, node: Object, result: CheckResult) -> None:
-    result.warning(
-        "AlreadyANode",
-        f"Node {node.key.name} is left from a join of {host.obj.key} that was called off while it ran",
-        "The next lending takes it over. To remove it now:",
-        f"kubectl delete node {node.key.name}",
-    )
+    key, name = host.obj.key, node.key.name
+    reset = _RESET_K0S if host.bootstrap_kind == K0S_WORKER_CONFIG else _RESET_KUBEADM
+    if _is_ready(node):
+        result.error(
+            "AlreadyANode",
+            f"the server of {key} has missed a clean-up, and runs as Node {name} without a Machine",
+            f"Leave the host on the list. On the server, run {CLEAN_UP_COMMAND}, or your own cleanUpCommands. {reset} "
+            "Then delete the Node:",
+            f"kubectl delete node {name}",
+        )
+    else:
+        result.warning(
+            "AlreadyANode",
+            f"Node {name} is left from a join of {key} that was called off, or whose clean-up was missed",
+            f"If the server is off, run {CLEAN_UP_COMMAND} or your own cleanUpCommands once it is on. {reset} "
+            "The next lending takes the Node over. To remove it now:",
+            f"kubectl delete node {name}",
+        )
 
 
 def _report(host: Host, node: Object, matched_by: str, result: CheckResult) -> None:
     advice = (
         f"If you mean another server, correct the host's {matched_by}. If it is that node, take the host off the list. "
-        "To lend a node, first drain it, run kubeadm reset or k0s reset on it, delete its Node and reboot it. "
-        "To compare them:"
+        f"To lend a node, first drain it, run k0s reset or kubeadm reset {SPARE_ETCD} on it, delete its Node and reboot "
+        "it. To compare them:"
     )
     if host.has_machine:
         advice = (
@@ -79,8 +106,9 @@ def _machine_of(node: Object) -> Key:
 
 
 def _may_have_joined_as(host: Host, node: Object) -> bool:
-    """Cluster API marks a Node only some time after its join."""
-    return host.has_machine and (node.head.creation_timestamp or "") >= (host.obj.head.creation_timestamp or "")
+    """Cluster API marks a Node only some time after its join. A join that is refused has made none."""
+    joins = host.has_machine and not host.join_refused
+    return joins and (node.head.creation_timestamp or "") >= (host.obj.head.creation_timestamp or "")
 
 
 async def _joins_this_cluster(session: Session, host: Host) -> bool:
