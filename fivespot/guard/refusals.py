@@ -43,7 +43,10 @@ REFUSALS: Final = {
     ),
     180: Refusal("this lending has already ended on the server", _NEXT_WINDOW),
     181: Refusal("the server is still lent", f"if nothing else lends it, run {TAKE_BACK_COMMAND} there"),
-    182: Refusal("the reset after the last lending has failed", "run kubeadm reset or k0s reset on the server"),
+    182: Refusal(
+        "the reset after the last lending has failed",
+        "run k0s reset or kubeadm reset --skip-phases=remove-etcd-member on the server",
+    ),
     183: Refusal("the files of the join cannot be written", "make room in the server's /usr/local, /etc and /var/lib"),
     184: Refusal("the guard's service does not start", "read journalctl -u fivespot-guard on the server"),
     185: Refusal("the settings of the join are not valid", _UNCHANGED_DATA),

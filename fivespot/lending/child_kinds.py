@@ -159,7 +159,8 @@ def pool_reset(spec: Mapping[str, Any]) -> str:
 
 def describe_bare_entry(entry: str, field: str, commands: str) -> str:
     """Name a pool's entry that has no list, and the line to add. A long line leaves a condition room for few words."""
-    return f"nothing would reset PooledRemoteMachine {entry}: to its spec.machine, add {field}: {commands} or an empty list"
+    line = f"{field}: {commands}"
+    return f"nothing would reset PooledRemoteMachine {entry}: to its spec.machine, add {line} or an empty list"
 
 
 def registration_labels(

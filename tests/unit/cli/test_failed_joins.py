@@ -4,6 +4,8 @@ import json
 
 import pytest
 
+from fivespot.guard import REFUSALS, TAKEN_BACK
+
 NEVER_JOINS = {"create": "Never"}
 EXITED = "command failed: client exec: ssh session wait: Process exited with status"
 DIAL = "failed to connect to host: not connected: client connect: ssh dial:"
@@ -57,3 +59,19 @@ def test_a_message_with_two_causes_says_each_once_and_which_server_has_which(lab
     first, second, third, fourth = (line for line in message.body.splitlines() if line.startswith("•"))
     assert ("useSudo" in first, "unreachable" in second) == (True, True)
     assert (third.endswith("default/lab-1"), fourth.endswith("default/lab-2")) == (True, True)
+
+
+@pytest.mark.contract("B9.7")
+def test_each_refusal_is_a_sentence_without_the_guard_and_does_not_speak_of_one(lab):
+    only_of_the_guard = {171, 172, 174, 184, 186, 187, 188, 189}
+    statuses = sorted(REFUSALS.keys() - only_of_the_guard - {TAKEN_BACK})
+    lab.until(2, "06:00")
+    lab.lend(*[NEVER_JOINS] * len(statuses), enforceOnHost=False)
+    lab.until(2, "06:01")
+    for number, status in enumerate(statuses, 1):
+        lab.fail_join(number, f"failed to run command: {EXITED} {status}")
+    for time in ("06:10", "07:30"):
+        lab.until(2, time)
+        for number, status in enumerate(statuses, 1):
+            said, (cause, remedy) = what_why_says(lab, f"lab-{number}"), REFUSALS[status]
+            assert (cause in said, remedy in said, "guard" in said) == (True, True, False), said

@@ -100,7 +100,7 @@ def while_removing(snapshot: Snapshot, plan: Plan) -> Plan:
 
 def _without_clean_up(snapshot: Snapshot, plan: Plan, child: Child) -> Plan:
     """B9.8: report a RemoteMachine whose Cluster has lost its infrastructure. Waiting for that cannot help."""
-    problem = f"is not released, and k0smotron cleans up no server without the infrastructure of Cluster {snapshot.spec.cluster}"
+    problem = f"is not released, because k0smotron needs the lost infrastructure of Cluster {snapshot.spec.cluster}"
     repairs = (
         Repair(CLEAN_UP_ADVICE, CLEAN_UP_COMMAND),
         Repair("then let the object go", _drop_finalizers(child)),

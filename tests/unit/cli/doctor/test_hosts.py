@@ -185,6 +185,7 @@ def test_a_host_whose_node_has_the_name_of_another_server_is_an_error(rig, node,
     lend(rig, "lab-3", {"address": "WS-C.example.com"})
     rig.api.patch_status(names.API_VERSION, names.KIND, "lab-2", rig.namespace, {"nodeRef": {"name": node}})
     assert check(rig) == ([("error", "WrongServer")] if mixed_up else [])
+    assert ("hostID" in str(findings(rig))) == mixed_up
 
 
 @pytest.mark.parametrize(

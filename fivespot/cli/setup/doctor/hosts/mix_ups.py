@@ -45,7 +45,7 @@ def _report(host: Host, node: str, other: Host, result: CheckResult) -> None:
         "WrongServer",
         f"{key} has joined as Node {node}, so its address seems to lead to the server of {other.obj.key}, which is "
         "then lent in spite of its own schedule and reclaims",
-        "Give each server a fixed address or DNS name, and correct the list; docs/guides/workstations.md has a check "
-        "of the host name. Until then, give the server back:",
+        "Give each server a fixed address or DNS name, and correct the list. Give each host a hostID too, and prepare "
+        "the servers again: each then refuses a join that is meant for another. Until then, give the server back:",
         f"kubectl fivespot reclaim {key} --for 24h --now",
     )

@@ -21,8 +21,8 @@ from .host import Host
 
 _MACHINE_OF_NODE: Final = ("cluster.x-k8s.io/cluster-namespace", "cluster.x-k8s.io/machine")
 _RESET_K0S: Final = (
-    "If that script is missing, release 0.11.0 or an earlier one has joined the server, and every join refuses it until "
-    "you run sudo systemctl stop k0sworker and sudo /usr/local/bin/k0s reset there, and reboot it."
+    "If that script is missing, release 0.11.0 or an earlier one has joined the server, and every join refuses it "
+    "until you run sudo systemctl stop k0sworker and sudo /usr/local/bin/k0s reset there, and reboot it."
 )
 _RESET_KUBEADM: Final = f"If that script is missing, run sudo kubeadm reset {SPARE_ETCD} there, and reboot it."
 
@@ -90,8 +90,8 @@ def _report_leftover(host: Host, node: Object, result: CheckResult) -> None:
 def _report(host: Host, node: Object, matched_by: str, result: CheckResult) -> None:
     advice = (
         f"If you mean another server, correct the host's {matched_by}. If it is that node, take the host off the list. "
-        f"To lend a node, first drain it, run k0s reset or kubeadm reset {SPARE_ETCD} on it, delete its Node and reboot "
-        "it. To compare them:"
+        f"To lend a node, first drain it, run k0s reset or kubeadm reset {SPARE_ETCD} on it, delete its Node and "
+        "reboot it. To compare them:"
     )
     if host.has_machine:
         advice = (
