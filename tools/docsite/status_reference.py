@@ -19,6 +19,7 @@ import fivespot
 from fivespot.api import names
 from fivespot.contract import late
 from fivespot.lending.child_kinds import K0S_WORKER_CONFIG, KUBEADM_CONFIG, REMOTE_MACHINE
+from fivespot.lending.cluster_conditions import INFRASTRUCTURE_READY
 from fivespot.lending.controls import Want
 from fivespot.providers.registry import SHIPPED
 from fivespot.runtime.status_writer import ANOTHER_WRITER
@@ -30,7 +31,8 @@ _READERS = (_PACKAGE / "lending/health.py", _PACKAGE / "lending/problems.py")
 _ANY_SCHEDULE = "Common to schedules"
 _CAMEL_CASE = re.compile("(?:[A-Z]+[a-z]+)+")
 _NOT_REASONS = frozenset(
-    {"True", "False", "Unknown", names.Phase.PENDING, *SHIPPED, KUBEADM_CONFIG, K0S_WORKER_CONFIG, REMOTE_MACHINE}
+    {"True", "False", "Unknown", names.Phase.PENDING, INFRASTRUCTURE_READY}
+    | {*SHIPPED, KUBEADM_CONFIG, K0S_WORKER_CONFIG, REMOTE_MACHINE}
 )
 _ENUMS = ("Reason", "ProviderReason", "ConditionType", "CapacityReason", "CapacityCondition")
 
