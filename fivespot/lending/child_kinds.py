@@ -2,19 +2,22 @@
 
 from __future__ import annotations
 
+import json
 from collections.abc import Callable, Mapping, Sequence
 from typing import Any, Final
 
 from fivespot.api import names
+from fivespot.runtime.objects import GroupKind
 
-from .reset import MARK_COMMAND, clean_up_field, leaves_reset_to_us
-from .status import mapping_at, text_at
+from .reset import clean_up_field, leaves_reset_to_us, mark_command, reset_command
+from .status import mapping_at, text_at, value_at
 
 Taints = Sequence[Mapping[str, str]]
 
 KUBEADM_CONFIG: Final = "KubeadmConfig"
 K0S_WORKER_CONFIG: Final = "K0sWorkerConfig"
 REMOTE_MACHINE: Final = "RemoteMachine"
+POOLED_REMOTE_MACHINE: Final = GroupKind("infrastructure.cluster.x-k8s.io", "PooledRemoteMachine")
 
 NEED_VERSION: Final = frozenset({KUBEADM_CONFIG, "TinkerbellMachine"})
 """Kinds whose provider accepts a Machine without ``spec.version``, and then never starts it."""
@@ -24,6 +27,9 @@ BACK_OFF: Final = frozenset({REMOTE_MACHINE})
 
 RESET_BY_K0SMOTRON: Final = (K0S_WORKER_CONFIG, "K0sControllerConfig")
 """The bootstrap kinds whose servers k0smotron resets by itself."""
+
+K0SMOTRON_WORKERS: Final = 5
+"""The number of servers that k0smotron works on at a time, unless it has ``--concurrency``."""
 
 REMOTE_FINALIZER: Final = "remotemachine.k0smotron.io/finalizer"
 """k0smotron's, which it never removes from a RemoteMachine that got no host from its pool."""
@@ -114,9 +120,9 @@ def add_kata_file(kind: str, infrastructure_kind: str, spec: dict[str, Any], own
     files[:] = [*kept, {"path": path, "permissions": "0644", **content}]
 
 
-def mark_join(kubeadm: dict[str, Any]) -> None:
+def mark_join(kubeadm: dict[str, Any], cluster: str) -> None:
     """Have a KubeadmConfig mark its server for the reset, after the spec's own commands, which may reset it first."""
-    _member(kubeadm, "preKubeadmCommands", []).append(MARK_COMMAND)
+    _member(kubeadm, "preKubeadmCommands", []).append(mark_command(cluster))
 
 
 def clean_up_problem(spec: Mapping[str, Any]) -> str:
@@ -137,6 +143,24 @@ def clean_up_problem(spec: Mapping[str, Any]) -> str:
         f"nothing would reset the server after a lending: in spec.infrastructureSpec.spec, {remedy}, or write "
         f"{field}: [] if something else resets it"
     )
+
+
+def pool_reset(spec: Mapping[str, Any]) -> str:
+    """B2.13: return the list that each entry of a ScheduledMachine's pool needs; "" if none needs one."""
+    infrastructure, bootstrap = mapping_at(spec, "infrastructureSpec"), mapping_at(spec, "bootstrapSpec")
+    pooled = infrastructure.get("kind") == REMOTE_MACHINE and text_at(infrastructure, "spec", "pool")
+    if not pooled or bootstrap.get("kind") in RESET_BY_K0SMOTRON:
+        return ""
+    if bootstrap.get("kind") != KUBEADM_CONFIG:
+        return "[COMMANDS THAT STOP THE AGENT AND END ITS CONTAINERS]"
+    guarded = value_at(spec, "handback", "enforceOnHost") is True
+    return json.dumps([reset_command(mapping_at(bootstrap, "spec"), guarded=guarded)])
+
+
+def describe_bare_entry(entry: str, field: str, commands: str) -> str:
+    """Name a pool's entry that has no list, and the line to add. A long line leaves a condition room for few words."""
+    line = f"{field}: {commands}"
+    return f"nothing would reset PooledRemoteMachine {entry}: to its spec.machine, add {line} or an empty list"
 
 
 def registration_labels(

@@ -37,7 +37,7 @@ REMARKS: Final = (
     Reason.WAITING_FOR_RESTORE,
 )
 """The reasons in a set's ``status.trouble`` for a host that works as it is."""
-_NOT_CONFIRMED: Final = (Reason.NO_RECEIPT, Reason.NODE_NOT_READY, Reason.HOST_SILENT)
+_NOT_CONFIRMED: Final = (Reason.NO_RECEIPT, Reason.NODE_NOT_READY, Reason.NOT_CLEANED_UP, Reason.HOST_SILENT)
 WILL_BE_RETRIED: Final = "will be retried: "
 """Begins the message of a request that has failed."""
 SCHEDULE_FAILS: Final = (PROVIDER_NOT_READY, PROVIDER_UNREADABLE)

@@ -16,6 +16,7 @@ from fivespot.lending.server_view import Servers, binding_of
 from fivespot.runtime import ApiError, Key, Object
 from fivespot.views.blockers import Surroundings
 from fivespot.views.leaders import Leaders
+from fivespot.views.provider_queue import ProviderQueue
 from fivespot.views.reader import ClusterReader, schedule_state
 from fivespot.views.siblings import depends_on_siblings, sibling_handback
 from fivespot.views.summaries import LendingSummary, ScheduleSummary
@@ -53,6 +54,7 @@ class LendingReader:
 
     def __init__(self, reader: ClusterReader, now: datetime, leaders: Leaders, listed: Iterable[Object] = ()) -> None:
         self._reader = reader
+        self.provider_queue = ProviderQueue(reader)
         self._now = now
         self._leaders = leaders
         self._schedules: dict[ScheduleId, ScheduleSummary | None] = {}

@@ -81,6 +81,7 @@ reasons:
   MissedTwice: The machine did not join, or stay up, in its last two windows.
   MissedRepeatedly: The machine did not join, or stay up, in three or more windows in a row.
   NoReceipt: The Machine went without a receipt from its guard.
+  NotCleanedUp: The Cluster lost its infrastructure before the server was back, as in a foreground deletion, so k0smotron did not clean it up.
   NodeNotReady: The node was not Ready before its infrastructure was deleted, so the clean-up may have missed the server.
   ReceiptReceived: The guard has stopped the kubelet and the cluster's containers. The message says when and why.
   ReserveTooShort: The wait for the guard's receipt may leave too little of `spec.handback.reserve` for the teardown.
@@ -155,6 +156,7 @@ reasons:
   UnknownFields: A template has a field that its kind does not have. The object is created without it.
   VersionInvalid: The Machine's Kubernetes version is incomplete, or missing where a provider needs one.
   WaitingForDeletion: Objects of the previous machine still have the name.
+  TakenBackOnHost: The server refuses the join, because its owner has run `fivespot-host take-back`. The provider keeps trying, and the start is neither late nor missed.
   WaitingForTurn: As many hosts of its set are starting as `maxStarting` allows. A member that moves to another server also waits like this until its bookings have ended.
 
   # Common to schedules

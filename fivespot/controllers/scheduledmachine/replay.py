@@ -101,6 +101,7 @@ def _snapshot(
         stop_lease=reported.stop_lease,
         siblings=reported_siblings(reported),
         booking=reported_booking(head.annotations, reported, clock.now()),
+        pool_problem=_reported_pool_problem(spec, reported),
     )
     if stored.launch_check is not None and stored.written.observed_generation == head.generation:
         # The controller's dry runs count, although it may see other details of the CRDs than this user.
@@ -109,6 +110,11 @@ def _snapshot(
     unseen = not head.deleting and names.FINALIZER not in head.finalizers and not stored.phase
     waits = due_wait(snapshot.world.resolution, snapshot.now)
     return replace(snapshot, fresh=unseen and not snapshot.paused, due_wait=waits)
+
+
+def _reported_pool_problem(spec: SpecView, status: Status) -> str:
+    launchable = status.condition(ConditionType.LAUNCHABLE)
+    return launchable.message if spec.pool_reset and launchable.reason == Reason.NO_CLEAN_UP else ""
 
 
 _QUESTIONS: Final = {

@@ -83,7 +83,8 @@ def opening(facts: Circumstances, health: Health) -> Opening:
     said, problem = problems[0]
     hold_is_harmless = health.problem(Code.HELD) and not health.late_back and not health.problem(Code.AT_RISK)
     hold = (_hold(facts, place),) if hold_is_harmless else ()
-    return Opening(facts.name, where, said, (*further[len(said) :], *hold, *overruling), problem)
+    occupied = (facts.occupied,) if facts.occupied is not None else ()
+    return Opening(facts.name, where, (*said, *occupied), (*further[len(said) :], *hold, *overruling), problem)
 
 
 def _last_reported(health: Health, place: Word) -> Fact:
@@ -188,7 +189,7 @@ def _returning(facts: Circumstances, health: Health) -> Iterator[Fact]:
     status, ending = facts.state.status, facts.ending
     failed = health.problem(Code.START_MISSED) or status.reason == Reason.MACHINE_CREATION_FAILED
     if failed and not status.node and not health.not_confirmed:
-        yield Fact(Claim.NOT_JOINED, words="is still to be" if facts.state.stuck else "is being")
+        yield Fact(Claim.NOT_JOINED, words="is still to be")
         return
     yield Fact(Claim.NOT_BACK if facts.state.stuck else Claim.STILL_LENT if facts.running else Claim.RETURNING)
     if health.problem(Code.AT_RISK) and status.handback_deadline is not None:
@@ -210,8 +211,9 @@ def _joining(facts: Circumstances, health: Health) -> Fact:
     if not facts.running and status.message_reason == Reason.WAITING_FOR_SERVER:
         return Fact(Claim.WAITS_FOR_SERVER)
     has_failed = health.problem(Code.FAILED) is not None
+    is_withheld = status.message_reason == Reason.TAKEN_BACK_ON_HOST
     join_has_begun = facts.running or (has_failed and not health.request_fails)
-    if not join_has_begun or facts.state.blocker is Blocker.CLUSTER_API:
+    if not join_has_begun or is_withheld or facts.state.blocker is Blocker.CLUSTER_API:
         return Fact(Claim.WAITS_TO_JOIN, since)
     return Fact(Claim.FAILS_TO_JOIN if late is not None or has_failed else Claim.JOINING, since)
 

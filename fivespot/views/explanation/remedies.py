@@ -14,7 +14,7 @@ from fivespot.contract import (
     Resolved,
     Unresolved,
 )
-from fivespot.contract.guard import TAKE_BACK_COMMAND
+from fivespot.contract.guard import CLEAN_UP_ADVICE, CLEAN_UP_COMMAND, TAKE_BACK_COMMAND
 from fivespot.contract.late import HANDBACK_OVERDUE, NODE_LOST, NOT_READY_IN_TIME
 from fivespot.lending.child_kinds import KUBEADM_CONFIG
 from fivespot.lending.cluster_api import Known
@@ -74,6 +74,7 @@ def remedies(evaluated: Evaluated, user: str = "") -> Iterator[Remedy]:
         yield from solving(_for_failing_schedule(evaluated), Code.NO_VERDICT, Code.AT_RISK, Code.OUT_OF_DATE)
     yield from solving(_for_failed_creation(evaluated), Code.FAILED, Code.NOT_LAUNCHABLE)
     if blocker not in (Blocker.MANAGER, Blocker.CLUSTER_API, Blocker.API_SERVER):
+        yield from solving(_for_occupied_provider(evaluated), Code.FAILED, Code.LATE)
         yield from solving(_for_stalled_provider(evaluated), Code.FAILED, Code.LATE)
         yield from solving((*_for_slow_machine(evaluated), *_for_late_machine(evaluated)), Code.LATE)
     yield from solving(_for_unlaunchable_machine(evaluated), Code.NOT_LAUNCHABLE, Code.UNKNOWN_FIELDS, Code.FAILED)
@@ -108,6 +109,9 @@ def _for_unconfirmed_handbacks(evaluated: Evaluated) -> Iterator[Remedy]:
         by_guard = f"check with fivespot-host status on {server} that it is free, and confirm"
         if changed_host_id(handback, server_of(mapping_at(evaluated.body, "spec"))):
             advice = f"{by_ps}, because a join under the new hostID says nothing about that server"
+        elif handback.reason == Reason.NOT_CLEANED_UP:
+            yield Remedy("RepairChild", CLEAN_UP_ADVICE, CLEAN_UP_COMMAND, always_shown=True)
+            advice = f"once {server} is cleaned up, confirm"
         elif handback.join_broke_off:
             advice = f"repair the join first, or the next one raises this again; then {by_ps}"
         elif handback.silent or (handback.reason == Reason.NO_RECEIPT and evaluated.plan.want is Want.ACTIVE):
@@ -117,7 +121,7 @@ def _for_unconfirmed_handbacks(evaluated: Evaluated) -> Iterator[Remedy]:
         else:
             advice = by_ps
         command = f"fivespot confirm {head.namespace}/{head.name} --uid {handback.machine_uid}"
-        yield Remedy("ConfirmHandback", advice, command)
+        yield Remedy("ConfirmHandback", advice, command, always_shown=handback.reason == Reason.NOT_CLEANED_UP)
 
 
 def _for_failing_schedule(evaluated: Evaluated) -> Iterator[Remedy]:
@@ -201,6 +205,15 @@ def _for_slow_machine(evaluated: Evaluated) -> Iterator[Remedy]:
         yield Remedy("DescribeMachine", advice, f"kubectl -n {namespace} describe {MACHINES} {name}")
 
 
+def _for_occupied_provider(evaluated: Evaluated) -> Iterator[Remedy]:
+    if evaluated.occupying:
+        advice = (
+            "look on those servers for a command of k0smotron that hangs and end it, or raise k0smotron's "
+            "--concurrency; to see all that it has yet to join or clean up"
+        )
+        yield Remedy("CheckProvider", advice, f"kubectl get {MACHINES} -A")
+
+
 def _for_stalled_provider(evaluated: Evaluated) -> Iterator[Remedy]:
     """Yield remedies for the bootstrap or infrastructure object on which provisioning or deletion is stuck."""
     plan = evaluated.plan
@@ -215,7 +228,8 @@ def _for_stalled_provider(evaluated: Evaluated) -> Iterator[Remedy]:
         repairs.pop(f"kubectl -n {head.namespace} edit {child.resource.qualified} {head.name}", None)
     repairs.setdefault(describe, f"see what the provider of {child} reports")
     for command, advice in repairs.items():
-        yield Remedy("DescribeChild" if command == describe else "RepairChild", advice, command)
+        is_needed = evaluated.snapshot.clean_up_impossible and command != describe
+        yield Remedy("DescribeChild" if command == describe else "RepairChild", advice, command, always_shown=is_needed)
     if plan.reason == Reason.PROVISIONING_STALLED and names.LABEL_SET in head.labels:
         yield edit_spec("EditSet", "if the spec is wrong, correct it in its set", head)
 
@@ -284,7 +298,10 @@ def _for_unlaunchable_machine(evaluated: Evaluated) -> Iterator[Remedy]:
     head, launch = evaluated.snapshot.head, evaluated.status.condition(ConditionType.LAUNCHABLE)
     if not launch.is_false or head.deleting:
         return
-    if launch.reason in _FAULTS_OF_SPEC:
+    if launch.reason == Reason.NO_CLEAN_UP and launch.message == evaluated.snapshot.pool_problem:
+        advice = "add that line to each entry of its pool that has none; for a command that does it"
+        yield Remedy("CheckPool", advice, f"fivespot doctor -n {head.namespace} --check hosts")
+    elif launch.reason in _FAULTS_OF_SPEC:
         yield edit_spec("EditSpec", "correct its spec", head)
     elif launch.reason == Reason.CLUSTER_NOT_READY:
         yield Remedy(

@@ -19,7 +19,7 @@ from fivespot import api
 from fivespot.contract import Reference
 from fivespot.contract.handback import Handback
 from fivespot.controllers.large_objects import DEEPEST, around_spec
-from fivespot.lending.child_kinds import NEED_VERSION, REGISTER_TAINTS, clean_up_problem
+from fivespot.lending.child_kinds import NEED_VERSION, REGISTER_TAINTS, clean_up_problem, pool_reset
 from fivespot.lending.guard_marks import guard_problem, joins_by_job
 from fivespot.lending.inputs import (
     DEFAULT_TIMEOUT,
@@ -65,7 +65,8 @@ class SpecView(Switches, frozen=True):
     :param protected: the spec asks for emergency reclaim, by which the server itself can end the lending.
     :param kata: the bootstrap object gets the copy of the Kata configuration.
     :param kata_pending: not None while there is no such copy yet: why, or "" if it is just being made.
-    :param pooled: a pool chooses the server.
+    :param pool: the pool that chooses the server. Each of its entries needs a list such as ``pool_reset``, unless
+        that is "".
     :param guarded: new machines get the guard, a script that stops the Pods at the deadline; ``guard_problem`` says why
         they cannot.
     :param clean_up_problem: why nothing would reset the server after a lending.
@@ -90,7 +91,8 @@ class SpecView(Switches, frozen=True):
     handback: Handback | None = None
     ready_timeout: timedelta | None = None
     server: Server | None = None
-    pooled: bool = False
+    pool: str = ""
+    pool_reset: str = ""
     guarded: bool = False
     guard_problem: str = ""
     clean_up_problem: str = ""
@@ -217,7 +219,8 @@ def read_spec(body: Mapping[str, Any], *, validated: bool = False) -> SpecView:
         handback=terms.handback,
         ready_timeout=read_ready_timeout(spec),
         server=server_of(spec),
-        pooled=bool(_mapping(_mapping(spec.get("infrastructureSpec")).get("spec")).get("pool")),
+        pool=_text(_mapping(_mapping(spec.get("infrastructureSpec")).get("spec")).get("pool")),
+        pool_reset=share(pool_reset(spec)),
         guarded=guarded,
         guard_problem=guard_problem(spec) if guarded and not problems else "",
         clean_up_problem=clean_up_problem(spec),

@@ -197,7 +197,7 @@ def read_stored_children(body: Mapping[str, Any]) -> StoredStatus:
 
 def _awaits_node(stored: StoredStatus) -> bool:
     is_unready = stored.raw.get("ready") is False and bool(stored.machine_uid)
-    return is_unready and stored.written.decided_by == Want.ACTIVE
+    return is_unready and not stored.host.taken_back and stored.written.decided_by == Want.ACTIVE
 
 
 def _unready_since(stored: StoredStatus) -> datetime | None:

@@ -7,7 +7,7 @@ metadata:
     clusterctl.cluster.x-k8s.io: ''
     clusterctl.cluster.x-k8s.io/move-hierarchy: ''
   annotations:
-    5spot.finos.org/release: 0.11.0
+    5spot.finos.org/release: 0.12.0
 spec:
   group: 5spot.finos.org
   scope: Namespaced
@@ -518,6 +518,9 @@ spec:
                         type: string
                         format: date-time
                         maxLength: 64
+                      withheld:
+                        description: Whether the owner kept the server from joining when it was last wanted.
+                        type: boolean
                   periods:
                     description: 'Up to 14 past periods, one a line: the time wanted; the seconds from then until
                       ready, unwanted and gone, or a dash for never; late-start and late-handback where they apply.'
