@@ -18,7 +18,8 @@ from fivespot.runtime.errors import ConfigError
 from fivespot.runtime.objects import rfc3339
 
 MAX_RECLAIMS: Final = 16
-"""Counts only named reclaims. The unnamed reclaim is always allowed, so owners cannot crowd an administrator out."""
+"""The named reclaims of one author on one machine, so that nobody can crowd another out. The owners' admission policy
+has the same rule."""
 _LAST_YEAR: Final = 8999
 """Later years leave no room for arithmetic."""
 
@@ -59,12 +60,16 @@ def new_reclaim(
 def add_reclaim(annotations: Mapping[str, str], reclaim: Reclaim, now: datetime) -> Changes:
     """Return the change that stores a reclaim, and removes the expired ones of its author.
 
-    :raises ConfigError: the machine has as many named reclaims as it may have.
+    :raises ConfigError: its author has as many named reclaims on the machine as they may have.
     """
-    named = sum(each.name not in ("", reclaim.name) for each in list_reclaims(annotations, now))
-    if reclaim.name and named >= MAX_RECLAIMS:
-        raise ConfigError(f"a machine can have at most {MAX_RECLAIMS} reclaims and bookings; end one first")
-    return drop_expired(annotations, now, by=reclaim.author or reclaim.by) | {reclaim.key: reclaim.encode()}
+    author = reclaim.author or reclaim.by
+    named = (each for each in list_reclaims(annotations, now) if each.name not in ("", reclaim.name))
+    own = [reclaim, *(each for each in named if each.is_by(author))]
+    # An owner who has used up their bookings can still take the server back.
+    has_one_take_back = sum(each.start is None for each in own) == 1
+    if reclaim.name and len(own) > MAX_RECLAIMS + has_one_take_back:
+        raise ConfigError(f"you can have at most {MAX_RECLAIMS} reclaims and bookings on a machine; end one first")
+    return drop_expired(annotations, now, by=author) | {reclaim.key: reclaim.encode()}
 
 
 def drop_reclaims(reclaims: Iterable[Reclaim]) -> Changes:

@@ -145,6 +145,15 @@ def test_an_owner_has_at_most_sixteen(lab):
     assert lab.annotate("ana", {MINE: "ana|{}", f"{MINE}-0": None}) == ""
 
 
+def test_an_owner_with_sixteen_bookings_can_take_the_server_back(lab):
+    booking = 'ana|{"from":"2099-01-01T00:00:00Z"}'
+    assert lab.annotate("ana", {f"{MINE}-{number}": booking for number in range(16)}) == ""
+    assert "end one first" in lab.annotate("ana", {MINE: booking})
+    assert lab.annotate("ana", {MINE: 'ana|{"reason":"from","now":true}'}) == ""
+    for eighteenth in (booking, "ana|{}"):
+        assert "end one first" in lab.annotate("ana", {f"{MINE}-16": eighteenth})
+
+
 def test_an_owner_uses_the_plugin(lab):
     expired = 'bo|{"until":"2020-01-01T00:00:00Z"}'
     lab.set({THEIRS: expired, ANNOTATION_EMERGENCY: "{}"})

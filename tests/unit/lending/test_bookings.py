@@ -91,9 +91,19 @@ def test_a_start_that_is_not_ahead_is_dropped_and_an_end_before_it_is_refused():
 def test_a_seventeenth_is_refused_but_not_a_repeated_one_or_one_after_an_expiry():
     annotations = stored(*(booking(hour, hour + 1) for hour in range(1, 17)))
     with pytest.raises(ConfigError, match="at most 16"):
-        add_reclaim(annotations, booking(30, 31, "bo"), NOW)
+        add_reclaim(annotations, booking(30, 31), NOW)
     assert add_reclaim(annotations, booking(1, 2), NOW) == stored(booking(1, 2))
     assert add_reclaim(annotations, booking(30, 31), at(2)) == {booking(1, 2).key: None, **stored(booking(30, 31))}
+
+
+def test_sixteen_bookings_keep_nobody_else_from_booking_and_their_author_can_take_the_server_back():
+    bookings, take_back = [booking(hour, hour + 1) for hour in range(1, 17)], booking(None, 1)
+    for allowed in (booking(30, 31, "bo"), booking(None, None, "bo"), take_back):
+        assert add_reclaim(stored(*bookings), allowed, NOW) == stored(allowed)
+    assert add_reclaim(stored(take_back, *bookings[1:]), bookings[0], NOW) == stored(bookings[0])
+    for refused in (booking(30, 31), booking(None, 2)):
+        with pytest.raises(ConfigError):
+            add_reclaim(stored(take_back, *bookings), refused, NOW)
 
 
 def test_an_owner_removes_only_their_own_named_reclaims_that_have_expired():

@@ -80,8 +80,10 @@ spec:
         the value of a reclaim is your own name as `kubectl auth whoami` shows it, one "|" and a JSON object, in at most
         4096 characters
       reason: Forbidden
-    # A policy has no clock, so it cannot tell which reclaims of others have expired.
-    - expression: size(variables.own[1]) <= 16 || size(variables.own[1]) <= size(variables.own[0])
+    # An owner who has used up their bookings can still take the server back, with one reclaim that has no start.
+    - expression: >-
+        size(variables.own[1]) <= 16 || size(variables.own[1]) <= size(variables.own[0])
+        || (size(variables.own[1]) == 17 && variables.own[1].exists_one(key, !variables.after[key].contains('"from":')))
       message: you have 16 reclaims and bookings on this server; end one first
       reason: Forbidden
 ---

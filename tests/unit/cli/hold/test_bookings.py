@@ -107,9 +107,11 @@ def test_a_change_removes_expired_reclaims(rig, command):
     assert f"{RECLAIM_PREFIX}old" not in keys(rig)
 
 
-def test_a_seventeenth_booking_is_refused_and_the_unnamed_reclaim_is_not(rig):
+def test_a_seventeenth_booking_of_one_author_is_refused_and_the_unnamed_reclaim_is_not(rig):
     annotate(rig, {f"{RECLAIM_PREFIX}{number}": 'bo|{"from":"2033-01-01T00:00:00Z"}' for number in range(16)})
-    refused = rig.run(f"reclaim web --from {later(rig, 60)} --for 1h")
+    for hours in range(1, 17):
+        assert rig.run(f"reclaim web --from {later(rig, 60)} --for {hours}h").exit_code == 0
+    refused = rig.run(f"reclaim web --from {later(rig, 60)} --for 17h")
     assert (refused.exit_code, "at most 16" in refused.output) == (1, True)
     assert rig.run("reclaim web --for 1h").exit_code == 0
 
