@@ -1,4 +1,4 @@
-"""``POST /reclaims``: an owner takes a server back, books it, changes the end, or undoes that.
+"""``POST /reclaims``: an owner takes a server back, books it, changes a booking, or undoes that.
 
 Every request to the API server carries the viewer's own token. So RBAC and the admission policies judge the viewer, the
 audit log names them, and the manager needs no right for this.
@@ -7,7 +7,7 @@ audit log names them, and the manager needs no right for this.
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Callable, Collection, Mapping
+from collections.abc import Callable, Iterator, Mapping
 from contextlib import AbstractAsyncContextManager, suppress
 from dataclasses import replace
 from datetime import UTC, datetime
@@ -20,9 +20,18 @@ from aiohttp import web
 
 from fivespot.contract import clean
 from fivespot.contract.reclaim import Reclaim, read_reclaims
-from fivespot.lending.bookings import MAX_RECLAIMS, Changes, add_reclaim, drop_expired, drop_reclaims, new_reclaim
+from fivespot.lending.bookings import (
+    MAX_RECLAIMS,
+    Changes,
+    add_reclaim,
+    drop_expired,
+    drop_reclaims,
+    list_reclaims,
+    new_reclaim,
+)
 from fivespot.lending.kinds import MACHINES
 from fivespot.lending.owners import owners_of
+from fivespot.lending.pause import TEXT_BYTES
 from fivespot.runtime import ApiError, Client, ConfigError, ConflictError, FivespotError, Key, Object, merge_patch
 from fivespot.runtime.objects import UNDECODABLE
 
@@ -30,8 +39,8 @@ from .viewers import Denied, Viewer, Viewers
 
 ActAs: TypeAlias = Callable[[Viewer, str], AbstractAsyncContextManager[Client]]
 """Opens a client that the API server takes for a viewer, given their Authorization header."""
-WouldLend: TypeAlias = Callable[[Object, Collection[str]], bool]
-"""Tells whether ending the reclaims with these names would lend the server of a machine at once."""
+WouldLend: TypeAlias = Callable[[Object, Mapping[str, str]], bool]
+"""Tells whether the server of a machine would be lent at once if the machine had these annotations."""
 
 _SECONDS: Final = 20.0
 _AT_ONCE: Final = 4
@@ -55,20 +64,32 @@ class _Span(msgspec.Struct, forbid_unknown_fields=True):
     until: _Instant | None = None
 
 
+class _Undone(_Span):
+    """A booking that is stored again as it was, and joined with no other."""
+
+    reason: str = ""
+
+
+_Spans = Annotated[list[_Span], msgspec.Meta(max_length=MAX_RECLAIMS)]
+
+
 class _Action(msgspec.Struct, forbid_unknown_fields=True):
     """The body of a request, which is carried out whole or not at all.
 
     :param end: the names of reclaims to remove.
-    :param lend: the owner has agreed that ``end`` lends the server at once. Otherwise that gets status 428.
+    :param lend: the owner has agreed that ``end`` or ``keep`` lends the server at once. Otherwise that gets status 428.
     :param until: new ends, by the names of reclaims.
+    :param keep: the parts of reclaims that remain when days are given up, by the names of the reclaims.
     """
 
     namespace: _Name
     name: _Name
-    add: Annotated[list[_Span], msgspec.Meta(max_length=MAX_RECLAIMS)] = []
+    add: _Spans = []
     end: Annotated[list[str], msgspec.Meta(max_length=MAX_RECLAIMS)] = []
     lend: bool = False
     until: Annotated[dict[str, _Instant], msgspec.Meta(max_length=MAX_RECLAIMS)] = {}
+    keep: Annotated[dict[str, _Spans], msgspec.Meta(max_length=MAX_RECLAIMS)] = {}
+    restore: _Undone | None = None
     reason: Annotated[str, msgspec.Meta(max_length=200)] = ""
 
 
@@ -141,41 +162,73 @@ async def _write(client: Client, viewer: Viewer, action: _Action, would_lend: Wo
     for _ in range(_ATTEMPTS):
         machine = await client.get(MACHINES.resource, key)
         changes = _changes(machine, viewer, action, client.clock.now())
-        if action.end and not action.lend and would_lend(machine, action.end):
+        needs_consent = (action.end or action.keep) and not action.lend
+        if needs_consent and would_lend(machine, _applied(machine.head.annotations, changes)):
             raise Denied(428, "without this booking the cluster takes the server at once, so save your work first")
         with suppress(ConflictError):
             if changes:
                 patch = merge_patch({"metadata": {"annotations": changes}}, machine.head)
                 await client.patch(MACHINES.resource, key, patch)
             return
-    raise Denied(409, f"{action.name} is changing at the moment; try again")
+    raise Denied(409, f"the server {action.name} is changing at the moment; try again")
 
 
 def _changes(machine: Object, viewer: Viewer, action: _Action, now: datetime) -> Changes:
     """Return the change of the annotations. The page does no more for an administrator than for an owner."""
     if not owners_of(machine.decode().get("spec", {})).include(viewer.user, viewer.groups):
-        raise Denied(403, f"{action.name} is not yours: its owners include neither you nor one of your groups")
+        raise Denied(403, f"the owners of {action.name} include neither you nor one of your groups")
     stored = machine.head.annotations
-    named = {each.name: each for each in read_reclaims(stored) if each.name}
-    ended = [each for each in named.values() if each.name in action.end or each.name in action.until]
-    if other := next((each for each in ended if not each.is_by(viewer.user)), None):
-        raise Denied(403, f"{other.by or 'somebody else'} has made this booking, so you cannot undo or change it")
-    if any(name not in named or named[name].expired(now) for name in (*action.end, *action.until)):
-        raise Denied(409, "this booking has been changed or has ended meanwhile; look at it again")
-    changes = drop_expired(stored, now, by=viewer.user) | drop_reclaims(ended)
-    for name, seconds in action.until.items():
-        changed = _with_times(named[name], named[name].start, datetime.fromtimestamp(seconds, UTC), viewer, now)
-        changes |= _add(_applied(stored, changes), changed, now)
+    replaced = _replaced(list_reclaims(stored, now), viewer, action)
+    changes = drop_expired(stored, now, by=viewer.user) | drop_reclaims(replaced)
+    for reclaim in _successors(replaced, viewer, action, now):
+        changes |= _add(_applied(stored, changes), reclaim, now)
     for span in action.add:
-        start, until = (None if at is None else datetime.fromtimestamp(at, UTC) for at in (span.start, span.until))
-        at_once = start is None or start <= now
-        wish = Reclaim(viewer.user, reason=clean(action.reason, 256), now=at_once)
-        reclaim = _with_times(wish, None if at_once else start, until, viewer, now)
-        if start is not None:
-            reclaim, replaced = _joined(reclaim, read_reclaims(_applied(stored, changes)), viewer, now)
-            changes |= drop_reclaims(replaced)
+        reclaim = _new(span, action.reason, viewer, now)
+        if span.start is not None:
+            reclaim, joined = _joined(reclaim, read_reclaims(_applied(stored, changes)), viewer, now)
+            changes |= drop_reclaims(joined)
         changes |= _add(_applied(stored, changes), reclaim, now)
     return changes
+
+
+def _replaced(current: list[Reclaim], viewer: Viewer, action: _Action) -> list[Reclaim]:
+    """Return the reclaims that a request ends or changes."""
+    named = {each.name: each for each in current if each.name}
+    # A new end gives a reclaim a new name, so a request that is repeated after a lost answer finds only its result.
+    own_ends = {each.until for each in named.values() if each.is_by(viewer.user)}
+    moved = [name for name, end in action.until.items() if name in named or _instant(end) not in own_ends]
+    wanted = dict.fromkeys((*action.end, *moved, *action.keep))
+    found = [named[name] for name in wanted if name in named]
+    if other := next((each for each in found if not each.is_by(viewer.user)), None):
+        raise Denied(403, f"this booking was made by {other.by or 'somebody else'}, so you cannot undo or change it")
+    if len(found) < len(wanted):
+        raise Denied(409, "this booking has been changed or has ended meanwhile; look at it again")
+    return found
+
+
+def _successors(replaced: list[Reclaim], viewer: Viewer, action: _Action, now: datetime) -> Iterator[Reclaim]:
+    """Yield the reclaims that take the place of changed or undone ones."""
+    for reclaim in replaced:
+        if reclaim.name in action.until:
+            yield _with_times(reclaim, reclaim.start, _instant(action.until[reclaim.name]), viewer, now)
+        for part in action.keep.get(reclaim.name, ()):
+            start = _instant(part.start)
+            yield _with_times(replace(reclaim, now=reclaim.now and not start), start, _instant(part.until), viewer, now)
+    if action.restore is not None:
+        yield _new(action.restore, action.restore.reason, viewer, now)
+
+
+def _new(span: _Span, reason: str, viewer: Viewer, now: datetime) -> Reclaim:
+    if len(reason.encode()) > TEXT_BYTES:
+        raise Denied(422, "the reason is too long; shorten it")
+    start = _instant(span.start)
+    at_once = start is None or start <= now
+    wish = Reclaim(viewer.user, reason=clean(reason, TEXT_BYTES), now=at_once)
+    return _with_times(wish, None if at_once else start, _instant(span.until), viewer, now)
+
+
+def _instant(seconds: int | None) -> datetime | None:
+    return None if seconds is None else datetime.fromtimestamp(seconds, UTC)
 
 
 def _with_times(
@@ -199,17 +252,21 @@ def _joined(booking: Reclaim, stored: list[Reclaim], viewer: Viewer, now: dateti
             continue
         earlier = min(other, booking, key=lambda each: each.start or now)
         reasons = dict.fromkeys(part for each in (other, booking) for part in each.reason.split("; ") if part)
-        both = replace(earlier, reason=clean("; ".join(reasons), 256), now=booking.now or other.now)
+        both = replace(earlier, reason=_abridged("; ".join(reasons)), now=booking.now or other.now)
         booking = _with_times(both, earlier.start, max(booking.until, other.until), viewer, now)
         replaced.append(other)
     return booking, replaced
+
+
+def _abridged(reason: str) -> str:
+    return reason if len(reason.encode()) <= TEXT_BYTES else clean(reason, TEXT_BYTES - len("…".encode())) + "…"
 
 
 def _add(annotations: Mapping[str, str], reclaim: Reclaim, now: datetime) -> Changes:
     try:
         return add_reclaim(annotations, reclaim, now)
     except ConfigError as error:
-        raise Denied(422, f"a server can have at most {MAX_RECLAIMS} bookings; undo one first") from error
+        raise Denied(422, f"you can have at most {MAX_RECLAIMS} bookings of a server; undo one first") from error
 
 
 def _applied(annotations: Mapping[str, str], changes: Changes) -> dict[str, str]:

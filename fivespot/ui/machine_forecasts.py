@@ -9,7 +9,7 @@ from __future__ import annotations
 
 import asyncio
 from collections import OrderedDict
-from collections.abc import Collection, Iterator
+from collections.abc import Iterator, Mapping
 from dataclasses import dataclass
 from datetime import datetime
 from itertools import count
@@ -108,17 +108,17 @@ class MachineForecasts:
                 # An outlook may have arrived meanwhile, and a page would get it beside forecasts that lack it.
                 self._follow_schedules()
 
-    def would_lend(self, machine: Object, reclaims: Collection[str]) -> bool:
-        """Whether ending some named reclaims of a machine would give its server to the cluster at once.
+    def would_lend(self, machine: Object, annotations: Mapping[str, str]) -> bool:
+        """Whether giving a machine other annotations would give its server to the cluster at once.
 
         :param machine: as it is stored now. The feed may be a moment behind.
         """
         now, row_id = self._clock.now(), lending_id(MACHINES, machine.key)
         if row_id not in self._group_of:
             return True
-        before = situation_of(machine.decode(truncate=True), now)
-        kept = tuple(each for each in before.own.reclaims if each.name not in reclaims)
-        after = replace(before, own=replace(before.own, reclaims=kept))
+        body = machine.decode(truncate=True)
+        before = situation_of(body, now)
+        after = situation_of({**body, "metadata": {**body["metadata"], "annotations": annotations}}, now)
         return not self._is_server_wanted(row_id, before, now) and self._is_server_wanted(row_id, after, now)
 
     def _is_server_wanted(self, row_id: str, situation: Situation, now: datetime) -> bool:

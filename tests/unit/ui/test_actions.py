@@ -91,6 +91,47 @@ async def test_days_that_touch_are_one_booking_and_a_take_back_stays_apart(desk)
     assert sorted(booked.reason.split("; ")) == ["demo", "disk"]
 
 
+async def test_a_new_end_can_be_sent_again_after_a_lost_answer(desk):
+    await desk.post(add=[desk.day(2)])
+    [booked], end = await desk.stored(), desk.now + 3 * DAY
+    assert [await desk.post(until={booked.name: each}) for each in (end, end, end + 60)] == [204, 204, 409]
+    assert [(each.start, each.until.timestamp()) for each in await desk.stored()] == [(booked.start, end)]
+
+
+async def test_the_parts_of_a_booking_keep_its_reason_and_lend_only_with_consent(desk):
+    await desk.post(add=[{"until": desk.now + 9 * DAY}], reason="disk")
+    [whole], parts = await desk.stored(), [desk.day(2), desk.day(4)]
+    desk.actions = Actions(ANA, lambda *_: nullcontext(desk.client), lambda *_: True, 1)
+    assert (await desk.post(keep={whole.name: parts}), await desk.stored()) == (428, [whole])
+    assert [await desk.post(keep={whole.name: parts}, lend=True) for _ in range(2)] == [204, 409]
+    stored = [(each.start.timestamp(), each.until.timestamp(), each.reason, each.now) for each in await desk.stored()]
+    assert stored == [(each["start"], each["until"], "disk", False) for each in parts]
+
+
+async def test_a_restored_booking_is_as_it_was_beside_one_that_it_touches(desk):
+    await desk.post(add=[desk.day(2)])
+    longer = desk.day(2) | {"until": desk.now + 3 * DAY}
+    assert [await desk.post(restore=longer | {"reason": "x" * 256}) for _ in range(2)] == [204, 204]
+    stored = {each.until.timestamp(): each.reason for each in await desk.stored()}
+    assert stored == {desk.day(2)["until"]: "", longer["until"]: "x" * 256}
+
+
+async def test_no_number_of_bookings_keeps_an_owner_from_taking_the_server_back(desk):
+    now = desk.cluster.clock.now()
+    bens = [new_reclaim("ben", now, start=now + timedelta(days=number)) for number in range(1, 17)]
+    await desk.annotate({each.key: each.encode() for each in bens})
+    assert await desk.post(add=[desk.day(number) for number in range(1, 17)]) == 204
+    assert (await desk.post(add=[{}]), len(await desk.stored())) == (204, 33)
+
+
+async def test_a_reason_is_never_cut_silently(desk):
+    assert (await desk.post(add=[desk.day(1)], reason="実" * 86), await desk.stored()) == (422, [])
+    for reason in ("実" * 50, "験" * 85):
+        assert await desk.post(add=[desk.day(1)], reason=reason) == 204
+    [joined] = await desk.stored()
+    assert joined.reason == f"{'実' * 50}; {'験' * 33}…"
+
+
 async def test_nothing_is_written_unless_actions_are_on(desk):
     desk.actions = Actions(ANA, None, lambda *_: False, 1)
     assert (await desk.post(add=[{}]), await desk.stored()) == (403, [])
