@@ -37,6 +37,7 @@ _MOST_LINES = 6
 _STARTS = ("he next lending begins.", "opens, and the server is lent.", "moved this close after the drain had begun.")
 """The endings of the sentences in which the panel promises a lending."""
 _STARTS_ONCE_BACK = "begins once the server is back."
+_STARTS_IF_FREE = "if no other ScheduledMachine has it then."
 
 
 class Statement(NamedTuple):
@@ -271,6 +272,7 @@ def of_panel(rows, now):
     if (forecast := rows.get(row.get("forecast"))) is not None and not row.get("problems"):
         coming = (start for start, close, *rest in forecast["lendings"] if rest or close is None)
         in_row = [start for start in coming if start is not None and start > now.timestamp()][:1]
+        starts += [each["at"] for each in panel["next"] if each["what"].endswith(_STARTS_IF_FREE)]
         differs = None if {*starts} == {*in_row} else f"{UNKNOWN} its row has {in_row}"
         statements.append(Statement("panel", HOST, f"next lending {starts}", lambda *_: differs))
     return statements

@@ -6,13 +6,18 @@ from typing import Any, Final
 
 import msgspec
 
-from fivespot.contract import Resolved, cut_provider, read_provider
-from fivespot.lending.status import StatedCondition, Status
+from fivespot.contract import Resolved, clean, cut_provider, read_provider
+from fivespot.lending.status import StatedCondition, Status, items_at, text_at
 from fivespot.providers.sdk.overrides import OVERRIDDEN
 from fivespot.runtime import Key, Object, Projection
+from fivespot.runtime.objects import UNDECODABLE
 from fivespot.views.schedule_warnings import warnings_for_machines
+from fivespot.views.summaries import summarize_schedule
 
-from .model import ScheduleRow, State, seconds, shortened, text
+from .model import ScheduleRow, State, shortened, stamp, text
+
+_MESSAGE_BYTES: Final = 1024
+_MOST_OVERRIDES: Final = 64
 
 
 class _Announcement(msgspec.Struct, rename="camel"):
@@ -39,15 +44,15 @@ def schedule_row(kind: str, obj: Object) -> ScheduleRow:
     """Read a schedule as the machine controller does. Never raises for what the object holds."""
     head = obj.head
     found = read_provider(obj.raw, name=head.name, generation=head.generation)
-    display = found.display
+    display, summary = found.display, summarize_schedule(kind, obj)
+    message = shortened(clean(summary.outlook, _MESSAGE_BYTES))
     state: State
     if not isinstance(found, Resolved):
         state, message = "unresolved", text(found.message)
     elif display.reason == OVERRIDDEN:
-        state, message = "forced-on" if found.active else "forced-off", display.message
+        state = "forced-on" if found.active else "forced-off"
     else:
-        state, message = "active" if found.active else "inactive", display.message
-    status = _read_schedule(obj.raw).status
+        state = "active" if found.active else "inactive"
     return ScheduleRow(
         id=schedule_id(kind, obj.key),
         namespace=head.namespace,
@@ -56,9 +61,9 @@ def schedule_row(kind: str, obj: Object) -> ScheduleRow:
         state=state,
         reason=display.reason,
         message=message,
-        since=seconds(display.last_transition_time),
-        next=seconds(status.next_transition_time),
-        warning=shortened("; ".join(each.message for each in _warnings(status))),
+        since=stamp(summary.since),
+        next=stamp(summary.next),
+        warning=shortened(summary.warning_for_machines),
     )
 
 
@@ -81,9 +86,19 @@ def _read_schedule(raw: bytes | msgspec.Raw) -> _Schedule:
         return _Schedule()
 
 
+def _override_starts(status: _Announcement) -> list[dict[str, str]]:
+    """Return the state and start of each override, which may overtake what the schedule's message announces."""
+    try:
+        overrides = items_at(msgspec.json.decode(status.overrides))
+    except UNDECODABLE:
+        return []
+    return [{key: text(text_at(each, key)) for key in ("state", "startedAt")} for each in overrides[:_MOST_OVERRIDES]]
+
+
 def _keep_status(raw: bytes | msgspec.Raw) -> bytes:
     kept, status = msgspec.json.decode(cut_provider(raw)), _read_schedule(raw).status
     kept["status"]["nextTransitionTime"] = text(status.next_transition_time)
+    kept["status"]["overrides"] = _override_starts(status)
     for each in _warnings(status):
         warning = {"type": each.type, "status": each.status, "reason": each.reason, "message": each.message}
         kept["status"].setdefault("conditions", []).append(warning)

@@ -31,6 +31,7 @@ from fivespot.ui.viewers import Denied
 from fivespot.views.explanation.document import to_json
 from fivespot.views.explanation.explain import explain
 from fivespot.views.explanation.judge import judge
+from fivespot.views.summaries import summarize_schedule
 from simulation.disaster_day import Backup
 from support.ui_fleet import (
     HOURS,
@@ -224,6 +225,24 @@ async def test_the_kind_of_a_third_party_shows_while_it_is_installed(cluster: Em
         await asyncio.sleep(10)
         assert (reader.rows[row["id"]]["type"], reader.head["notices"]) == ("removed", [])
         assert SECRET not in reader.text
+
+
+async def test_the_row_of_a_schedule_says_what_why_says_of_an_opening_that_is_cancelled(
+    cluster: EmbeddedCluster,
+) -> None:
+    cancelled, following = "2030-01-01T15:30:00Z", "2030-01-02T15:30:00Z"
+    status = {
+        "active": False,
+        "nextTransitionTime": following,
+        "conditions": [{"type": "Ready", "status": "True", "reason": "Closed", "message": f"opens {cancelled}"}],
+        "overrides": [{"name": "off", "active": False, "state": "Pending", "startedAt": "2030-01-01T15:00:00Z"}],
+    }
+    async with served(cluster, OWNER) as (page, _), reading(page) as reader:
+        await cluster.install(TIDE_DEFINITION)
+        tide = await cluster.client.create(TIDES, body(TIDES, "ours/tide", {}, status=status))
+        row = await cluster.until(lambda: reader.rows["ours/TideSchedule/tide"])
+        assert row["message"] == summarize_schedule(TIDES.kind, tide).outlook
+        assert row["message"].index(following) < row["message"].index(cancelled)
 
 
 async def test_an_outlook_follows_edits_of_the_schedule_that_it_is_based_on(cluster: EmbeddedCluster) -> None:
