@@ -123,7 +123,7 @@ def card_of(machine: MachineRow, find: FindRow, now: int, *, may_change: bool) -
         standing=_standing(server, holder),
         bookings=_reclaims_ahead(machine, now),
         may_change=may_change,
-        takeable=holder.wanted or holder.lent,
+        takeable=holder.lent or (holder.wanted and holder.word != Whereabouts.BACK),
         drain=None if holder.back else holder.drain,
         lenders=[each.id for each in lenders],
         turned_off=[each.id for each in lenders if server.is_turned_off(each)],
@@ -161,7 +161,8 @@ def _standing(server: _Server, holder: MachineRow) -> Standing:
     lacks_machine = holder.phase == Phase.PENDING and holder.state == "starting"
     is_in_doubt = server.own.unconfirmed or server.own.doubts_return
     is_cluster_at_work = blocker in ("", Blocker.SERVER)
-    if (holder.not_joined or lacks_machine) and not is_in_doubt and is_cluster_at_work:
+    is_taken_back = not holder.wanted and holder.cause in (*_OWNERS_CAUSES, Want.TAKEN_BACK)
+    if (holder.not_joined or lacks_machine) and not is_in_doubt and is_cluster_at_work and not is_taken_back:
         return _not_joined(holder)
     return _away(server, holder)
 
