@@ -1,22 +1,17 @@
 """What an owner's presses store, also when they come twice, are answered slowly, or race with another device."""
 
-from contextlib import nullcontext
 from datetime import timedelta
-from itertools import count
 
 import pytest
 from playwright.sync_api import expect
 
+from browser.owners import Lab, first_of, hold_requests, open_lab_site
 from browser.pages import PHONE, press, server, violations
-from browser.site import open_site
-from fivespot.contract.reclaim import read_reclaims
-from fivespot.lending.bookings import new_reclaim
 from fivespot.lending.kinds import SCHEDULED_MACHINES
 from fivespot.runtime import Key
 from fivespot.testing.faults import Fail, Rule
-from fivespot.ui import TokenViewers
 from support import eventually
-from support.ui_fleet import HOURS, Rights, body, edit, machine, november, weekdays
+from support.ui_fleet import HOURS, Rights, body, november
 
 pytestmark = pytest.mark.contract("B13.7")
 
@@ -24,65 +19,16 @@ SMALL_PHONE = PHONE | {"viewport": {"width": 320, "height": 640}, "has_touch": T
 NOW = november(24, 23, 45)
 
 
-class Lab:
-    """Tuesday at 23:45 in London. Each test adds servers of a new owner, which are lent from 19:00 to 07:00."""
-
-    def __init__(self, site, visit, user):
-        self.site, self._visit, self.user = site, visit, user
-
-    def booking(self, start, until):
-        return new_reclaim(self.user, november(24, 12), start=start, until=until)
-
-    def add(self, name, *bookings, schedule="nights", **spec):
-        usual = {"owners": {"users": [self.user]}, "handback": {"deadline": "0s"}}
-        quick = {"createAfterSeconds": 0, "deleteAfterSeconds": 0}
-        desk = machine(f"default/{name}", HOURS, schedule, quick, **usual | spec)
-        desk["metadata"]["annotations"] = {each.key: each.encode() for each in bookings}
-        self.site.call(self.site.client.create, SCHEDULED_MACHINES, desk)
-
-    def change(self, name, *, add=(), end=()):
-        """Change bookings as another device does."""
-        annotations = {each.key: each.encode() for each in add} | dict.fromkeys(each.key for each in end)
-        change = {"metadata": {"annotations": annotations}}
-        self.site.call(edit, self.site.client, SCHEDULED_MACHINES, f"default/{name}", change)
-
-    def stored(self, name):
-        obj = self.site.call(self.site.client.get, SCHEDULED_MACHINES, Key("default", name))
-        return [(each.start, each.until) for each in read_reclaims(obj.head.annotations)]
-
-    def open(self, viewers=None, **options):
-        self.site.stop_ui()
-        self.site.viewers = TokenViewers(self.user, self.user)
-        self.site.start_ui(viewers, act_as=lambda *_: nullcontext(self.site.system.cluster.connect("page").client))
-        return self._visit(self.site.address("view=mine"), **options)
-
-
 @pytest.fixture(scope="module")
 def site(chromium):
-    with open_site(NOW) as site:
-        site.call(site.system.add_cluster, "default")
-        site.call(site.client.create, HOURS, body(HOURS, "default/nights", weekdays("UTC", "19:00", "07:00")))
+    """Tuesday at 23:45 in London."""
+    with open_lab_site(NOW) as site:
         yield site
-
-
-_owners = count()
 
 
 @pytest.fixture
 def lab(site, visit):
-    return Lab(site, visit, f"owner-{next(_owners)}")
-
-
-def hold_requests(page):
-    """Keep the page's changes from its server until the test lets them through."""
-    held = []
-    page.route("**/reclaims", lambda route: held.append(route))  # noqa: PLW0108 - Playwright sets an attribute on it.
-    return held
-
-
-def first_of(held, page):
-    eventually(lambda: page.evaluate("0") or held)
-    return held[0]
+    return Lab(site, visit)
 
 
 @pytest.mark.parametrize("by", ["keyboard", "finger"])

@@ -5,7 +5,7 @@ import re
 import pytest
 from playwright.sync_api import expect
 
-from browser.pages import row
+from browser.pages import PHONE, row, violations
 from browser.site import open_site
 from fivespot.api import names
 from fivespot.lending.kinds import SCHEDULED_MACHINES
@@ -40,6 +40,8 @@ def site(chromium):
             add(f"lab-{number}", "nights", address, {names.LABEL_SET: "lab"}, owners=owners)
         add("by-day", "days", hostID="sn")
         add("by-night", "nights", hostID="sn")
+        add("desk-2", "nights", {"address": "198.51.100.2"})
+        add("desk-24", "nights", {"address": "198.51.100.24", "deleteAfterSeconds": 86_400})
         add("brief", "short")
         add("spared", "cancelled")
         for name in LONG:
@@ -84,6 +86,50 @@ def test_a_panel_has_the_next_lending_of_its_row_and_no_other(site, visit):
         page.keyboard.press("Escape")
     row(page, "cancelled").click()
     expect(page.get_by_role("dialog")).to_contain_text("Next changeThu 19:00")
+    expect(page.locator("#panel .callout")).to_contain_text("the next change is at Thu 19:00")
+
+
+def test_a_panel_lists_the_next_lending_by_each_machine_of_a_server_once(site, visit):
+    page = visit(site.address("machine=default/by-day"))
+    expect(coming(page).filter(has_text="by-night")).to_contain_text(["19:00"])
+    page.goto(site.address("machine=default/by-night"))
+    expect(coming(page).filter(has_text="by-day")).to_contain_text(["Thu 09:00"])
+    expect(coming(page).filter(has_text="19:00")).to_have_count(1)
+
+
+@pytest.mark.parametrize("view", ["timeline", "fleet"])
+def test_enter_opens_the_exact_match_although_a_problem_sorts_first(site, visit, view):
+    page = visit(site.address(f"view={view}"))
+    expect(page.get_by_label("Needs attention")).to_contain_text("desk-24")
+    for text, name in (("desk-2", "desk-2"), ("198.51.100.2", "desk-2"), ("DESK-2 ", "desk-2"), ("desk-", "desk-24")):
+        page.locator("#q").fill("")
+        page.locator("#q").press_sequentially(text)
+        page.keyboard.press("Enter")
+        expect(page.locator("#panel-title")).to_have_text(name)
+        page.keyboard.press("Escape")
+        expect(page.get_by_role("dialog")).to_be_hidden()
+
+
+def test_a_phone_shows_the_problems_of_the_fleet_the_viewer_and_a_zone_that_is_not_known(site, visit):
+    page = visit(site.address("view=fleet&zone=Berlin"), **PHONE)
+    expect(page.locator("#notices")).to_contain_text("Berlin")
+    expect(page.locator("#identity")).to_be_visible()
+    expect(page.locator("#identity")).to_have_text("management-eu")
+    expect(page.locator("#fleet .badge").first).to_be_visible()
+    assert page.locator("#fleet").evaluate("table => table.scrollWidth <= table.clientWidth")
+    assert violations(page) == []
+
+
+@pytest.mark.parametrize(
+    ("missing", "shown"),
+    [("Map.groupBy, AbortSignal.any", "Needs attention"), ("Array.prototype.toSorted", "too old")],
+)
+def test_an_older_browser_shows_the_page_or_says_that_it_cannot(site, visit, missing, shown):
+    page = visit(site.address())
+    expect(page.locator("#app")).to_be_visible()
+    page.add_init_script("; ".join(f"delete {each}" for each in missing.split(", ")))
+    page.reload()
+    expect(page.get_by_text(shown)).to_be_visible()
 
 
 def test_a_server_with_two_machines_counts_once_and_is_lent_until_the_other_returns_it(site, visit):

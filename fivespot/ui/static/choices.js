@@ -39,16 +39,20 @@ export function takeBackEnds(server, { zone, now }) {
   return [...lengths, { until, label: `Until it is next lent, ${zone.plainly(until, now, "at")}` }];
 }
 
+/** The days that a dialog lists, as {start, end}, beginning with that of an instant. */
+function daysFrom(at, zone) {
+  const edges = zone.ticks(at - 2 * DAY, at + (DAYS_OFFERED + 1) * DAY, DAY);
+  const first = edges.findLastIndex((edge) => edge <= at);
+  return edges.slice(first, first + DAYS_OFFERED).map((start, index) => ({ start, end: edges[first + index + 1] }));
+}
+
 /** The days that can be chosen, from today on: {start, end, lent, kept, remark}. */
 export function days(server, { zone, now }, user) {
   // Somebody else can end their reclaim at any time, so a day that only they keep is still worth booking.
   const own = server.bookings.filter((each) => isOwn(each, user));
-  const edges = zone.ticks(now - 2 * DAY, now + (DAYS_OFFERED + 1) * DAY, DAY);
-  const first = edges.findLastIndex((edge) => edge <= now);
   const { times, end: known } = coming(server, now);
   const marks = (server.row.parent.outlook?.marks ?? []).filter(({ kind }) => kind === "day");
-  return edges.slice(first, first + DAYS_OFFERED).map((start, index) => {
-    const end = edges[first + index + 1];
+  return daysFrom(now, zone).map(({ start, end }) => {
     const from = Math.max(start, now);
     const noon = start + NOON;
     return {
@@ -78,14 +82,53 @@ function endOfNight(server, dayEnd, { zone, now }) {
   return end > dayEnd ? end : zone.instant(wallClock + MORNING);
 }
 
-/** The bookings for some days, one for each run of them. With `night`, each lasts until that night's lending ends. */
-export function spansOf(server, chosen, night, view) {
+/** The runs of days in a row, as {start, until}. */
+function runsOf(chosen) {
   const runs = [];
   for (const { start, end } of chosen) {
     if (runs.at(-1)?.until === start) runs.at(-1).until = end;
     else runs.push({ start, until: end });
   }
-  return runs.map(({ start, until }) => ({ start, until: night ? endOfNight(server, until, view) : until }));
+  return runs;
+}
+
+/** The bookings for some days, one for each run of them. With `night`, each lasts until that night's lending ends. */
+export function spansOf(server, chosen, night, view) {
+  return runsOf(chosen).map(({ start, until }) => ({ start, until: night ? endOfNight(server, until, view) : until }));
+}
+
+/** The viewer's bookings that ui/actions.py joins with some spans. */
+export function touched({ bookings }, spans, { now }, user) {
+  const touches = (booking) => spans.some(({ start, until }) => (booking.start ?? now) <= until && start <= booking.until);
+  return bookings.filter((each) => isOwn(each, user) && touches(each));
+}
+
+/** The days of a booking from today on, as {start, end}. The end of the night after its last day is no day of its own. */
+export function daysOf(server, { start, until }, view) {
+  const from = Math.max(start ?? view.now, view.now);
+  const found = daysFrom(from, view.zone).filter((day) => day.start < until);
+  const last = found.at(-1);
+  return found.length > 1 && until < last.end && until <= endOfNight(server, last.start, view) ? found.slice(0, -1) : found;
+}
+
+/** Whether a booking has a day that can be given up: it has an end, and covers all of a day after its first. */
+export function hasWholeDays({ start, until }, { zone, now }) {
+  return until > 0 && zone.dayNumber(until) > zone.dayNumber(Math.max(start ?? now, now)) + 1;
+}
+
+/** The parts of a booking that remain without some of its days. If it includes its last night, each part does. */
+export function without(server, booking, chosen, view) {
+  const booked = daysOf(server, booking, view);
+  const isChosen = ({ start }) => chosen.some((each) => each.start === start);
+  const kept = booked.filter((day) => !isChosen(day));
+  const [first, last] = [booked[0], booked.at(-1)];
+  const goesOn = booked.length === DAYS_OFFERED && booking.until > endOfNight(server, last.end, view);
+  if (goesOn) kept.push({ start: last.end, end: booking.until });
+  const night = view.zone.parts(booking.until).time !== "00:00";
+  return runsOf(kept).map(({ start, until }) => ({
+    start: start === first.start ? booking.start : start,
+    until: until >= last.end ? booking.until : night ? endOfNight(server, until, view) : until,
+  }));
 }
 
 /** A booking in words, such as "from the start of Thursday until 07:00 on Friday". */

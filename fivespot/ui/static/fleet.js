@@ -148,6 +148,7 @@ export function fleetTable(groups, { zone, now }) {
       const link = {
         href: href({ view: "", namespace, cluster, problem: filterFor(problem) }),
         "aria-label": `${n} ${LABELS[problem].toLowerCase()} in ${namespace}`,
+        "data-label": LABELS[problem].toLowerCase(),
       };
       return h("td.number", n ? h(`a.badge.${problem}`, link, number(n)) : h("span.muted", "0"));
     });

@@ -2,14 +2,16 @@
 
 import { $, dot, h, patch, sentence } from "./dom.js";
 import { fleetTable, summary } from "./fleet.js";
-import { assess, compare, filtered, link } from "./model.js";
+import { assess, compare, exactMatch, filtered, link } from "./model.js";
 import { clearOwner, renderOwner } from "./owner.js";
 import { nearMisses, owns } from "./ownership.js";
 import { panel } from "./panel.js";
+import { closeDialog, openDialog, redraw, settle } from "./presses.js";
+import { worstFirst } from "./problems.js";
 import { FILTERS, href, navigate, panelHref, period, route, ZOOMS } from "./route.js";
 import { Stream } from "./stream.js";
 import { LOCAL_ZONE, zoneOf } from "./time.js";
-import { clearTimeline, focusFirstFound, renderTimeline } from "./timeline.js";
+import { clearTimeline, focusFound, renderTimeline } from "./timeline.js";
 import { adoptToken, enterToken, followStream, forgetToken, onSharedToken, storedToken } from "./token.js";
 
 const CONNECTION = {
@@ -33,7 +35,7 @@ let arrived = false;
 function invalidate() {
   frame ||= requestAnimationFrame(() => {
     frame = 0;
-    render();
+    redraw($("owner"), render);
   });
 }
 
@@ -63,6 +65,11 @@ function staleness({ state, head, message }) {
   return forOwner ? ["The cluster does not answer, so this may be out of date."] : head.notices;
 }
 
+function unknownZone({ zone }) {
+  if (!zone || zoneOf(zone).name === zone) return [];
+  return [`The time zone “${zone}” is not known, so times are in UTC. A zone has a name such as Europe/Berlin.`];
+}
+
 function render() {
   const { head, state } = stream;
   const loaded = Boolean(head?.synced);
@@ -74,7 +81,8 @@ function render() {
   patch($("choice-stale"), $("choice").open && stale.map(notice));
   document.documentElement.style.setProperty("--stale-height", `${$("stale").offsetHeight}px`);
   // An owner needs to know only whether their servers are still being watched.
-  patch($("notices"), route().view !== "mine" && !isCutOff(head) && (head?.notices ?? []).map(notice));
+  const notices = route().view !== "mine" && !isCutOff(head) ? (head?.notices ?? []) : [];
+  patch($("notices"), [...notices, ...unknownZone(route())].map(notice));
   patch($("identity"), head?.identity);
   patch($("refusal"), state === "refused" && `${sentence(stream.message)}.`);
   $("sign-in").hidden = state !== "refused";
@@ -91,7 +99,7 @@ function render() {
 
 function clearFleet() {
   clearTimeline();
-  $("panel").close();
+  closeDialog($("panel"));
   for (const id of ["summary", "fleet", "panel", "namespace", "cluster", "zone", "count"]) patch($(id));
 }
 
@@ -105,14 +113,15 @@ function renderSide({ now, gaps, viewer, signedIn, contact }) {
   if (!arrived && signedIn && (isOwner || misses.length) && !location.search) navigate("?view=mine", { replace: true });
   arrived = true;
   const chosen = route();
-  const view = { now, zone: zoneOf(chosen.zone || LOCAL_ZONE), gaps };
   const mine = chosen.view === "mine";
+  // An owner books by the clock, also while the page is out of date.
+  const view = { now: mine ? stream.now : now, zone: zoneOf(chosen.zone || LOCAL_ZONE), gaps };
   $("app").hidden = $("zone").hidden = mine;
   $("owner").hidden = !mine;
   $("side").hidden = !mine && !(viewer.user && owned.length);
   $("side").setAttribute("href", href({ view: mine ? "timeline" : "mine" }));
   patch($("side"), mine ? "All servers" : "My servers");
-  patch($("clock"), view.zone.full(now));
+  patch($("clock"), view.zone.full(view.now));
   (mine ? clearFleet : clearOwner)();
   if (mine) renderOwner(stream, view, { viewer, misses, contact });
   else renderFleet(chosen, view);
@@ -139,10 +148,10 @@ function renderFleet(chosen, view) {
 
   const lent = chosen.machine || chosen.capacity;
   const id = lent || chosen.schedule;
-  if (!id) return $("panel").close();
+  if (!id) return closeDialog($("panel"));
   const row = (lent ? schedules.flatMap((each) => each.machines) : schedules).find((each) => each.id === id);
   patch($("panel"), panel(id, row, stream.detail, staleness(stream), view));
-  if (!$("panel").open) $("panel").showModal();
+  openDialog($("panel"));
 }
 
 function renderToolbar(chosen, { start, length }, { zone }) {
@@ -220,6 +229,8 @@ addEventListener("click", (event) => {
   if (anchor && !event.ctrlKey && !event.metaKey && !event.shiftKey) {
     event.preventDefault();
     navigate(anchor.href);
+    // The link to the other side takes its place.
+    if (anchor === $("side")) settle();
   } else if (target === $("panel") || target.dataset.close) navigate(panelHref());
   else if (target.dataset.copy) copy(target);
 });
@@ -236,8 +247,15 @@ $("q").addEventListener("keydown", (event) => {
   event.preventDefault();
   // The last letter may not have been drawn yet.
   render();
-  const link = focusFirstFound();
-  if (event.key === "Enter") link?.click();
+  const groups = filtered(schedules, route());
+  const exact = exactMatch(groups, route());
+  if (route().view !== "fleet") {
+    const link = focusFound(exact);
+    if (event.key === "Enter") link?.click();
+  } else if (event.key === "Enter") {
+    const found = exact ?? groups.flatMap(({ machines }) => worstFirst(machines))[0];
+    if (found) navigate(panelHref(found));
+  } else $("fleet").querySelector("a")?.focus();
 });
 onSharedToken(connect);
 addEventListener("popstate", () => {

@@ -1,7 +1,7 @@
 // Links and groups the rows for the views. Pure. The future of a machine comes from the server, as its forecast.
 // A capacity has the fields of a machine, and is listed with them.
 
-import { passes, problemOf, rank, scheduleProblems } from "./problems.js";
+import { passes, problemOf, rank, scheduleProblems, worstFirst } from "./problems.js";
 import { BACK, LENT, LENT_BY_OTHER } from "./words.js";
 
 /** For the looks of the timeline, the states of schedules, and the kinds of problems. */
@@ -152,26 +152,29 @@ export function returnOf(machine, now) {
 }
 
 function scheduleChange(schedule, now) {
-  if (!hasVerdict(schedule)) return null;
-  const up = !isActive(schedule);
-  const { windows = [], end = 0 } = schedule.outlook ?? {};
-  if (schedule.next <= now) return null;
-  // Status announces when the verdict is decided again, which an override can leave as it is. The forecast knows.
-  const foreseen = windows.map((span) => span[up ? 0 : 1]).find((edge) => edge > now && edge < end);
-  const at = foreseen ?? (schedule.next >= end ? schedule.next : null);
-  return at > now ? { at, up } : null;
+  return hasVerdict(schedule) && schedule.next > now ? { at: schedule.next, up: !isActive(schedule) } : null;
 }
 
 /** The reclaims that are in force or booked, in the order of their starts. One that has no start is in force. */
 export const reclaimsAhead = ({ reclaims = [] }, now) =>
   reclaims.filter(({ until }) => !(until <= now)).sort((a, b) => (a.start ?? now) - (b.start ?? now));
 
+/** What the filter searches beside the id of a row. A row's address lacks the usual port, which messages have. */
+const aliases = ({ address, owners }, text) =>
+  [address ?? "", address && text.includes(":") ? `${address}:22` : "", ...(owners?.users ?? []), ...(owners?.groups ?? [])];
+
+/** The machine that a search names exactly, or else the first whose address, owner or schedule it names exactly. */
+export function exactMatch(groups, { q = "" }) {
+  const text = q.trim().toLowerCase();
+  const machines = groups.flatMap((group) => worstFirst(group.machines));
+  const named = (names) => machines.find((machine) => names(machine).some((name) => text && name.toLowerCase() === text));
+  return named(({ id, name }) => [id, name]) ?? named((machine) => [...aliases(machine, text), machine.parent.name]);
+}
+
 /** The schedules and machines that pass the filters, as [{schedule, machines}]: problems first, the unused last. */
 export function filtered(schedules, { q = "", namespace, cluster, word, phase, problem }) {
   const text = q.trim().toLowerCase();
-  // A row's address lacks the usual port, which messages have.
-  const names = ({ id, address, owners }) => [id, address ?? "", address && text.includes(":") ? `${address}:22` : "", ...(owners?.users ?? []), ...(owners?.groups ?? [])];
-  const named = (row) => !text || names(row).some((name) => name.toLowerCase().includes(text));
+  const named = (row) => !text || [row.id, ...aliases(row, text)].some((name) => name.toLowerCase().includes(text));
   const hasChosenProblem = (row) => !problem || passes(row, problem);
   const hasChosenState = (machine) => (!word || machine.word === word) && (!phase || machine.phase === phase);
   const groups = [];

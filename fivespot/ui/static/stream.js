@@ -22,10 +22,17 @@ export class Stream {
   cards = null;
 
   #session = null;
+  #heardAt = 0;
   #onChange;
 
   constructor(onChange) {
     this.#onChange = onChange;
+  }
+
+  /** The server's time. While the server is silent it goes on, by this computer's clock, which counts its sleep too. */
+  get now() {
+    const silence = Date.now() - this.#heardAt;
+    return this.head.now + (silence > SILENCE_MS ? silence / 1000 : 0);
   }
 
   /** Connect, and reconnect until closed or refused. `extras` are the parameters for a panel and for cards. */
@@ -59,11 +66,12 @@ export class Stream {
     const attempt = new AbortController();
     const watchdog = () => setTimeout(() => attempt.abort(), SILENCE_MS);
     let timer = watchdog();
+    session.addEventListener("abort", () => attempt.abort(), { signal: attempt.signal });
     try {
       const response = await fetch(`stream?${new URLSearchParams({ cursor: this.head?.cursor ?? "", ...extras })}`, {
         // Without a token, an authenticating proxy may add one.
         headers: token ? { Authorization: `Bearer ${token}` } : {},
-        signal: AbortSignal.any([session, attempt.signal]),
+        signal: attempt.signal,
         cache: "no-store",
         // Only a proxy redirects, to a sign-in that a script cannot follow.
         redirect: "manual",
@@ -108,6 +116,7 @@ export class Stream {
       else this.rows.set(row.id, row);
     }
     this.head = head;
+    this.#heardAt = Date.now();
     this.detail = head.detail ?? this.detail;
     this.cards = head.cards ?? this.cards;
     this.state = "live";

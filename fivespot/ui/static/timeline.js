@@ -174,9 +174,10 @@ function moveFocus(event) {
   else focusRow(Math.max(0, Math.min(rows.length - 1, index)));
 }
 
-/** Put the focus on the first machine that is listed, or else on the first row, and return its link. */
-export function focusFirstFound() {
-  return rows.length ? focusRow(Math.max(0, rows.findIndex(isLendable))) : null;
+/** Put the focus on a machine, or else on the first that is listed, or else on the first row. Returns its link. */
+export function focusFound(machine) {
+  const row = rows.find((each) => each === machine) ?? rows.find(isLendable) ?? rows[0];
+  return row && focusRow(rows.indexOf(row));
 }
 
 function focusRow(index) {
