@@ -34,7 +34,7 @@ from fivespot.runtime.objects import Key, Object, Projection
 from .settings import MessageSettings
 
 _MAX_BOOKINGS: Final = 4 * MAX_RECLAIMS
-"""Commands allow each author ``MAX_RECLAIMS``, apart from expired reclaims. A tenant with kubectl can write thousands."""
+"""Commands allow each author ``MAX_RECLAIMS`` that have not expired. A tenant with kubectl can write thousands."""
 _MAX_NAMED: Final = 4
 _NAME_BYTES: Final = 80
 _LONG_AGO: Final = datetime.min.replace(tzinfo=UTC)
