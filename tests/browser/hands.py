@@ -3,9 +3,9 @@
 from playwright.sync_api import Locator, Page
 
 _CONTROL = """
-const control = (window.control = {now: 0, clicks: 0, hindered: false, sent: 0, answered: 0, gate: null});
+const control = (window.control = {now: 0, lag: 0, clicks: 0, hindered: false, sent: 0, answered: 0, gate: null});
 performance.now = () => control.now;
-Object.defineProperty(Event.prototype, "timeStamp", {get: () => control.now});
+Object.defineProperty(Event.prototype, "timeStamp", {get: () => control.now - control.lag});
 
 // The longer timers watch the connection, which runs in real time.
 const [timers, set, clear] = [new Map(), setTimeout, clearTimeout];
@@ -55,6 +55,10 @@ class Hand:
     def wait(self, milliseconds: int) -> None:
         self.page.evaluate("ms => control.pass(ms)", milliseconds)
 
+    def let_events_lag(self, milliseconds: int) -> None:
+        """Date events by a clock that is behind that of the page."""
+        self.page.evaluate("ms => (control.lag = ms)", milliseconds)
+
     def press(self, target: Locator) -> None:
         """Read the page, and press. If a live update has just moved the buttons, do so again."""
         while True:
@@ -85,7 +89,8 @@ class Hand:
         """Let all requests through, and wait for their answers. Returns how many were sent since the last call."""
         return self.page.evaluate("""async () => {
             control.open?.();
-            await control.until(() => control.sent === control.answered && !document.querySelector("[aria-disabled=true]"));
+            const isSaving = () => document.querySelector("[aria-disabled=true]");
+            await control.until(() => control.sent === control.answered && !isSaving());
             const {sent} = control;
             control.sent = control.answered = 0;
             return sent;

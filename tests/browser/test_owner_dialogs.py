@@ -55,13 +55,12 @@ def test_a_dialog_that_has_slept_shows_its_new_time_before_it_stores_it(lab):
     press(server(page, "desk"), "Take it back now")
     dialog = page.get_by_role("dialog")
     dialog.get_by_label("For 2 hours").check()
-    page.evaluate("""() => {
+    result, is_waiting = page.evaluate("""() => {
         const now = Date.now;
         Date.now = () => now() + 100 * 60_000;
         document.querySelector("#choice-form").requestSubmit();
-        window.shown = [document.querySelector("#choice-result").textContent, document.querySelector("#choice-saving").hidden];
+        return [document.querySelector("#choice-result").textContent, document.querySelector("#choice-saving").hidden];
     }""")
-    result, is_waiting = page.evaluate("shown")
     assert ("Yours until 01:" in result, is_waiting) == (True, True)
 
 

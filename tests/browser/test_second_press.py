@@ -34,6 +34,7 @@ class Case(NamedTuple):
 
 
 TAKEN = (ENDLESS, *BOOKED)
+FROM_TODAY = ((None, november(26, 7)), MONDAY)
 CASES = [
     Case(("Take it back now",), dialog="Take desk"),
     Case(("Take it back now", "Cancel")),
@@ -43,8 +44,8 @@ CASES = [
     Case(
         ("Book a day", "Sunday 29", "Book it"),
         (TWO_DAYS, (november(29, 0), MONDAY[1])),
-        "Yours from the start of Sunday until 07:00 on Monday.This is joined with what you have booked from the start of "
-        "Monday until 09:00 on Monday.",
+        "Yours from the start of Sunday until 07:00 on Monday."
+        "This is joined with what you have booked from the start of Monday until 09:00 on Monday.",
     ),
     Case(("Give up a day",), dialog="Give up"),
     Case(("Give up a day", "Thursday 26", "Cancel")),
@@ -52,6 +53,13 @@ CASES = [
         ("Give up a day", "Thursday 26", "Give up"),
         ((november(27, 0), TWO_DAYS[1]), MONDAY),
         "Yours from the start of Friday until 07:00 on Saturday.",
+    ),
+    Case(("Give up a day", "Tuesday 24", "Give up"), FROM_TODAY, dialog="Give up", before=FROM_TODAY),
+    Case(
+        ("Give up a day", "Tuesday 24", "Give up", "Give up and lend it"),
+        ((november(25, 0), november(26, 7)), MONDAY),
+        "The cluster then takes it at once",
+        before=FROM_TODAY,
     ),
     Case(("Undo",), (MONDAY,)),
     Case(("Undo", "Restore"), shown="from the start of Thursday until 07:00 on Saturday"),
@@ -101,7 +109,9 @@ class Owner:
 
     def sees_what_is_stored(self):
         stored = self.lab.reclaims(self.name)
-        listed = "names => control.until(() => [...document.querySelectorAll('.kept li')].map(li => li.dataset.key).join() === names)"
+        listed = """names => control.until(
+            () => [...document.querySelectorAll(".kept li")].map((li) => li.dataset.key).join() === names
+        )"""
         self.page.evaluate(listed, ",".join(each.name for each in stored))
         is_taken = any(each.start is None for each in stored)
         expect(self.card.and_(self.page.locator("[data-foreseen]"))).to_contain_text(
@@ -207,6 +217,19 @@ def test_a_held_or_hammered_enter_opens_a_dialog_that_waits_and_then_confirms_th
 
     hand.press(owner.dialog.get_by_role("radio", checked=True))
     hand.await_answers()
+    assert owner.lab.stored(owner.name) == [(None, november(25, 19))]
+
+
+@pytest.mark.parametrize("lag", [3_600_000, -3_600_000])
+def test_presses_count_as_usual_if_the_clock_of_events_has_parted_from_that_of_the_page(site, visit, lag):
+    owner = Owner(site, visit, "Enter")
+    owner.arrange([])
+    owner.hand.let_events_lag(lag)
+    owner.do("Take it back now")
+    owner.hand.wait(300)
+    owner.hand.press_again()
+    assert owner.hand.await_answers() == 0
+    owner.do("Take it back")
     assert owner.lab.stored(owner.name) == [(None, november(25, 19))]
 
 

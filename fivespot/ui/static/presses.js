@@ -7,6 +7,8 @@
 const SETTLE_MS = 700;
 /** How far a finger lands from where it was in a double tap. */
 const NEAR_PX = 32;
+/** The longest that an event waits for a busy browser. */
+const QUEUED_MS = 5000;
 
 let settledAt = 0;
 let timer = 0;
@@ -53,9 +55,16 @@ export function redraw(part, draw) {
   if (places().some(isNew)) settle();
 }
 
-function begin({ timeStamp, repeat, key, clientX: x, clientY: y }) {
+/** Whether an event happened too soon after a change. After a device has slept, its events may be dated by another clock. */
+function isTooSoon({ timeStamp }) {
+  const now = performance.now();
+  return (Math.abs(now - timeStamp) < QUEUED_MS ? timeStamp : now) < settledAt;
+}
+
+function begin(event) {
+  const { repeat, key, clientX: x, clientY: y } = event;
   const isRepeated = key ? key === press.key : Math.hypot(x - press.x, y - press.y) < NEAR_PX;
-  const isSettling = timeStamp < settledAt;
+  const isSettling = isTooSoon(event);
   // A third or fourth press is no more meant than the second.
   if (isSettling && isRepeated) settle();
   press = { key, x, y, early: isSettling || Boolean(repeat) };
@@ -79,7 +88,7 @@ function onKey(event) {
 }
 
 function onClick(event) {
-  const isEarly = press.early || event.timeStamp < settledAt;
+  const isEarly = press.early || isTooSoon(event);
   press.early = false;
   isAimed ||= event.detail === 1 && !isEarly;
   // The system may allow a double click more time than this module does.
