@@ -6,6 +6,9 @@ _CONTROL = """
 const control = (window.control = {now: 0, lag: 0, clicks: 0, hindered: false, sent: 0, answered: 0, gate: null});
 performance.now = () => control.now;
 Object.defineProperty(Event.prototype, "timeStamp", {get: () => control.now - control.lag});
+// The browser would count the taps in a row by the real time between them.
+const detail = Object.getOwnPropertyDescriptor(UIEvent.prototype, "detail").get;
+Object.defineProperty(UIEvent.prototype, "detail", {get() { return control.taps ?? detail.call(this); }});
 
 // The longer timers watch the connection, which runs in real time.
 const [timers, set, clear] = [new Map(), setTimeout, clearTimeout];
@@ -102,6 +105,6 @@ class Hand:
             self.page.mouse.down(click_count=clicks)
             self.page.mouse.up(click_count=clicks)
         else:
-            before = self.page.evaluate("control.clicks")
+            before = self.page.evaluate("taps => ((control.taps = taps), control.clicks)", clicks)
             self.page.touchscreen.tap(*place)
             self.page.evaluate("before => control.until(() => control.clicks > before)", before)

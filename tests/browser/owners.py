@@ -31,8 +31,8 @@ class Lab:
     def __init__(self, site, visit):
         self.site, self._visit, self.user = site, visit, f"owner-{next(_owners)}"
 
-    def booking(self, start, until, **terms):
-        return new_reclaim(self.user, november(24, 12), start=start, until=until, **terms)
+    def booking(self, start, until):
+        return new_reclaim(self.user, november(24, 12), start=start, until=until)
 
     def add(self, name, *bookings, schedule="nights", **spec):
         usual = {"owners": {"users": [self.user]}, "handback": {"deadline": "0s"}}

@@ -95,6 +95,7 @@ def test_any_day_of_a_booking_can_be_given_up_and_today_only_with_consent(lab):
             [(november(26, 0), november(27, 7)), (november(28, 0), november(29, 7))],
         ),
         "last": ((november(26, 0), november(28, 7)), "Friday 27", [(november(26, 0), november(27, 7))]),
+        "part": ((november(29, 0), november(30, 9)), "Sunday 29", [(november(30, 0), november(30, 9))]),
         "no-nights": ((november(26, 0), november(28, 0)), "Friday 27", [(november(26, 0), november(27, 0))]),
         "long": (
             (november(26, 0), far),

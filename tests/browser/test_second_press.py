@@ -1,6 +1,7 @@
 """Each button and dialog of the owner's page is pressed twice, and nothing is stored but what one press confirms."""
 
 import asyncio
+from dataclasses import replace
 from functools import partial
 from typing import NamedTuple
 
@@ -101,7 +102,7 @@ class Owner:
         self.card, self.dialog = server(self.page, self.name), self.page.get_by_role("dialog")
 
     def arrange(self, spans):
-        wanted = [self.lab.booking(*each) for each in spans]
+        wanted = [replace(self.lab.booking(start, until), now=start is None) for start, until in spans]
         self.lab.change(
             self.name, add=wanted, end=[each for each in self.lab.reclaims(self.name) if each not in wanted]
         )

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import json
 from collections.abc import AsyncIterator
-from contextlib import asynccontextmanager
+from contextlib import asynccontextmanager, suppress
 from datetime import UTC, datetime
 from typing import Any
 
@@ -13,7 +13,7 @@ from fivespot.apiserver.protocol.messages import json_response
 from fivespot.lending.kinds import SCHEDULED_MACHINES
 from fivespot.providers.registry import shipped_provider, shipped_resource
 from fivespot.providers.sdk.decider import Decider
-from fivespot.runtime import Client, Key, Resource, merge_patch
+from fivespot.runtime import Client, ConflictError, Key, Resource, merge_patch
 from fivespot.testing.cluster import EmbeddedCluster
 from fivespot.testing.clusterapi import SIMULATED
 from fivespot.testing.faults import Rule
@@ -93,7 +93,11 @@ def weekdays(zone: str, start: str, end: str, **more: Any) -> Json:
 
 async def edit(client: Client, resource: Resource, name: str, change: Json) -> None:
     key = Key(*name.split("/"))
-    await client.patch(resource, key, merge_patch(change, (await client.get(resource, key)).head))
+    # A controller may write the status between the two requests.
+    while True:
+        with suppress(ConflictError):
+            await client.patch(resource, key, merge_patch(change, (await client.get(resource, key)).head))
+            return
 
 
 async def play_bank(system: EmbeddedSystem) -> None:

@@ -111,11 +111,6 @@ export function daysOf(server, { start, until }, view) {
   return found.length > 1 && until < last.end && until <= endOfNight(server, last.start, view) ? found.slice(0, -1) : found;
 }
 
-/** Whether a booking has a day that can be given up: it has an end, and covers all of a day after its first. */
-export function hasWholeDays({ start, until }, { zone, now }) {
-  return until > 0 && zone.dayNumber(until) > zone.dayNumber(Math.max(start ?? now, now)) + 1;
-}
-
 /** The parts of a booking that remain without some of its days. If it includes its last night, each part does. */
 export function without(server, booking, chosen, view) {
   const booked = daysOf(server, booking, view);

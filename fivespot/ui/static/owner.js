@@ -1,6 +1,6 @@
 // The owner's page: a card for each of the viewer's servers, and the answer to their last change.
 
-import { hasWholeDays, spanInWords } from "./choices.js";
+import { daysOf, spanInWords } from "./choices.js";
 import { clearChoice, followChoice, openChoice } from "./dialog.js";
 import { $, h, patch } from "./dom.js";
 import { isOwn } from "./ownership.js";
@@ -57,12 +57,13 @@ function card(server, viewer, view) {
     const words = spanInWords(each, view);
     const author = !own && `By ${each.by || "somebody else"}`;
     const change = (action, label) => button(action, label, { "data-name": each.name, "aria-label": `${label}: ${row.name} ${words}` });
+    const hasDays = daysOf(server, each, view).length > 1;
     return h(
       "li",
       { "data-key": each.name },
       h("span.name", h("span", `Booked ${words}`), h("small", [author, each.reason].filter(Boolean).join(": "))),
       own && mayChange &&
-        h("span.changes", hasWholeDays(each, view) && change("give-up", "Give up a day…"), change("end", "Change end"), change("undo", "Undo")),
+        h("span.changes", change("end", "Change end"), change("undo", "Undo"), hasDays && change("give-up", "Give up a day…")),
     );
   };
   return h(
