@@ -16,8 +16,8 @@ from typing import Final
 
 from fivespot.cli.shared.cluster.provider_accounts import provider_accounts
 from fivespot.cli.shared.cluster.session import Session
-from fivespot.lending.inputs import read_handback
 from fivespot.lending.child_kinds import K0SMOTRON_WORKERS
+from fivespot.lending.inputs import read_handback
 from fivespot.lending.kinds import MACHINES, ScheduleId
 from fivespot.lending.status import items_at
 from fivespot.runtime import ForbiddenError
