@@ -16,7 +16,7 @@ from itertools import pairwise
 from typing import Final, NamedTuple
 
 from fivespot.forecast.forecast import Period
-from fivespot.forecast.situation import Situation
+from fivespot.forecast.inputs import ForecastInputs
 from fivespot.lending.bookings import first_booking
 from fivespot.lending.controls import ControlDecision, Want
 from fivespot.lending.deadline import DeadlineCause, DeadlineTerms, booking_terms, planned_deadline
@@ -96,15 +96,15 @@ class MachineForecast:
 
 
 def forecast_machine(
-    situation: Situation, windows: Sequence[Window], period: Period, *, now: datetime | None = None
+    forecast_inputs: ForecastInputs, windows: Sequence[Window], period: Period, *, now: datetime | None = None
 ) -> MachineForecast:
     """Return the lendings that are under way or begin in a period.
 
     :param windows: those of its schedule, in order. The last one may close after the period.
     :param now: when the ScheduledMachine was read, if that was not at the start of the period.
     """
-    controls = _ComingControls(situation, windows, period, max(period.start, now or period.start))
-    machine = _SimulatedMachine(situation, period)
+    controls = _ComingControls(forecast_inputs, windows, period, max(period.start, now or period.start))
+    machine = _SimulatedMachine(forecast_inputs, period)
     decisions = []
     for at, next_change in pairwise([*controls.changes(), FOREVER]):
         moment = controls.at(at)
@@ -122,9 +122,9 @@ def announced_windows(now: datetime, next_change: datetime | None, *, active: bo
     return [] if next_change is None else [Window(next_change)]
 
 
-def decision_at(situation: Situation, at: datetime) -> ControlDecision:
+def decision_at(forecast_inputs: ForecastInputs, at: datetime) -> ControlDecision:
     """Decide whether the Machine should exist at an instant, if the schedule is active then."""
-    return _ComingControls(situation, [Window(at)], Period(at, at), at).at(at).decision
+    return _ComingControls(forecast_inputs, [Window(at)], Period(at, at), at).at(at).decision
 
 
 def usual_shutdown(terms: DeadlineTerms, close: datetime) -> Shutdown:
@@ -151,23 +151,27 @@ class _Moment(NamedTuple):
 class _ComingControls:
     """The state of the controls at any instant of a period."""
 
-    def __init__(self, situation: Situation, windows: Sequence[Window], period: Period, now: datetime) -> None:
-        if situation.own.stopped_on_host_until is not None:
+    def __init__(
+        self, forecast_inputs: ForecastInputs, windows: Sequence[Window], period: Period, now: datetime
+    ) -> None:
+        if forecast_inputs.own.stopped_on_host_until is not None:
             # A stop on the host ends with the present window. A previewed override moves that end from the stored one.
             present = [window.close or FOREVER for window in windows if window.opens <= now < (window.close or FOREVER)]
-            if present and now < situation.own.stopped_on_host_until:
-                situation = replace(situation, own=replace(situation.own, stopped_on_host_until=present[0]))
-        self._situation = situation
+            if present and now < forecast_inputs.own.stopped_on_host_until:
+                forecast_inputs = replace(
+                    forecast_inputs, own=replace(forecast_inputs.own, stopped_on_host_until=present[0])
+                )
+        self._situation = forecast_inputs
         self._windows = windows
         self._period = period
         self._openings = [window.opens for window in windows]
-        self._all_controls = (situation.own, *situation.siblings)
+        self._all_controls = (forecast_inputs.own, *forecast_inputs.siblings)
         self._bookings = [reclaim for controls in self._all_controls for reclaim in controls.reclaims if reclaim.start]
 
         # An emergency reclaim may last until the next opening. The controller then ends it by editing the annotation.
         self._next_opening = next((opens for opens in self._openings if opens > now), FOREVER)
-        lasting = tuple(reclaim for reclaim in situation.own.reclaims if not reclaim.until_opening)
-        self._own_after_opening = replace(situation.own, reclaims=lasting)
+        lasting = tuple(reclaim for reclaim in forecast_inputs.own.reclaims if not reclaim.until_opening)
+        self._own_after_opening = replace(forecast_inputs.own, reclaims=lasting)
 
     def changes(self) -> list[datetime]:
         """Return the start of the period, and each later instant at which the decision can change."""
@@ -184,10 +188,10 @@ class _ComingControls:
         return [start, *sorted(at for at in instants if start < at <= known_until and at < FOREVER)]
 
     def at(self, at: datetime) -> _Moment:
-        situation = self._situation
-        terms = situation.terms
+        forecast_inputs = self._situation
+        terms = forecast_inputs.terms
         active, close = self._schedule_at(at)
-        early = situation.early_drain
+        early = forecast_inputs.early_drain
         if early is not None and terms.unwanted_for_close(early.close) <= at < early.close:
             close = early.close
 
@@ -195,7 +199,7 @@ class _ComingControls:
         booked_from = None if booking is None else booking.start
         decision = evaluate_controls(
             at,
-            situation.own if at < self._next_opening else self._own_after_opening,
+            forecast_inputs.own if at < self._next_opening else self._own_after_opening,
             self._external_controls_at(at),
             active=active,
             handing_back=active and close is not None and terms.unwanted_for_close(close) <= at,
@@ -224,17 +228,17 @@ class _ComingControls:
 class _SimulatedMachine:
     """Creates and deletes an imagined Machine as the decisions demand, and notes each lending."""
 
-    def __init__(self, situation: Situation, period: Period) -> None:
-        self._terms = situation.terms
-        self._paused = situation.external.paused
+    def __init__(self, forecast_inputs: ForecastInputs, period: Period) -> None:
+        self._terms = forecast_inputs.terms
+        self._paused = forecast_inputs.external.paused
         self._period = period
-        self._running = situation.running
+        self._running = forecast_inputs.running
         self._created: datetime | None = None
-        self._unwanted_since = situation.unwanted_since
-        self._reported_grace_end = situation.grace_end
+        self._unwanted_since = forecast_inputs.unwanted_since
+        self._reported_grace_end = forecast_inputs.grace_end
         self._ended: list[Lending] = []
 
-        early = situation.early_drain
+        early = forecast_inputs.early_drain
         if early is not None:
             usual = usual_shutdown(self._terms, early.close)
             if usual.gone is not None and usual.unwanted <= period.start < early.close:

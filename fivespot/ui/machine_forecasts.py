@@ -1,6 +1,6 @@
 """Computes the web UI's machine forecasts, and publishes them to the feed of rows that browsers stream.
 
-Machines on one schedule share one forecast if their inputs (``Situation``) are equal. A binding says which server a
+Machines on one schedule share one forecast if their inputs (``ForecastInputs``) are equal. A binding says which server a
 ScheduledMachine refers to, and siblings are ScheduledMachines that refer to the same server. A machine's row is also
 updated when its siblings change.
 """
@@ -15,7 +15,7 @@ from datetime import datetime
 from itertools import count
 from typing import Final, NamedTuple
 
-from fivespot.forecast.situation import Situation, situation_of
+from fivespot.forecast.inputs import ForecastInputs, forecast_inputs_of
 from fivespot.lending.inputs import OwnControls
 from fivespot.lending.kinds import MACHINES
 from fivespot.lending.server_view import ServerBinding, Servers
@@ -40,7 +40,7 @@ _FRESH_SECONDS: Final = 60.0
 class _Inputs(NamedTuple):
     scope: Scope
     schedule_id: str
-    situation: Situation
+    forecast_inputs: ForecastInputs
     siblings: tuple[tuple[str, OwnControls], ...]
 
 
@@ -71,7 +71,9 @@ class MachineForecasts:
         """Only the bindings with a reclaim, booking, kill switch or take-back, so that others cannot crowd them out."""
         self._bindings_changed = False
 
-    def put(self, scope: Scope, row: MachineRow, situation: Situation, binding: ServerBinding | None) -> MachineRow:
+    def put(
+        self, scope: Scope, row: MachineRow, forecast_inputs: ForecastInputs, binding: ServerBinding | None
+    ) -> MachineRow:
         """Take in a machine before the feed does. Returns its row with its siblings and the id of its forecast."""
         if binding is not None and binding != self._bindings.get(row.id):
             self._forget_binding(row.id)
@@ -80,7 +82,7 @@ class MachineForecasts:
             if binding.has_claim(self._clock.now()):
                 self._blocking.put(binding)
             self._bindings_changed = True
-        return self._join_group(scope, self._with_sibling_fields(row), situation)
+        return self._join_group(scope, self._with_sibling_fields(row), forecast_inputs)
 
     def remove(self, row_id: str) -> None:
         """Forget a machine before the feed does."""
@@ -114,15 +116,15 @@ class MachineForecasts:
         if row_id not in self._group_of:
             return True
         body = machine.decode(truncate=True)
-        before = situation_of(body, now)
-        after = situation_of({**body, "metadata": {**body["metadata"], "annotations": annotations}}, now)
+        before = forecast_inputs_of(body, now)
+        after = forecast_inputs_of({**body, "metadata": {**body["metadata"], "annotations": annotations}}, now)
         return not self._is_server_wanted(row_id, before, now) and self._is_server_wanted(row_id, after, now)
 
-    def _is_server_wanted(self, row_id: str, situation: Situation, now: datetime) -> bool:
-        for inputs in self._lenders(row_id, situation):
+    def _is_server_wanted(self, row_id: str, forecast_inputs: ForecastInputs, now: datetime) -> bool:
+        for inputs in self._lenders(row_id, forecast_inputs):
             schedule, outlook = self._feed.get(inputs.schedule_id), self._feed.get(outlook_id(inputs.schedule_id))
             if is_wanted_now(
-                inputs.situation.with_siblings(dict(inputs.siblings), now),
+                inputs.forecast_inputs.with_siblings(dict(inputs.siblings), now),
                 schedule if isinstance(schedule, ScheduleRow) else None,
                 outlook if isinstance(outlook, RowOutlook) else None,
                 now,
@@ -130,17 +132,19 @@ class MachineForecasts:
                 return True
         return False
 
-    def _lenders(self, row_id: str, situation: Situation) -> Iterator[_Inputs]:
+    def _lenders(self, row_id: str, forecast_inputs: ForecastInputs) -> Iterator[_Inputs]:
         """Yield the inputs of a machine and its siblings, as they would be if the machine had another situation."""
-        yield self._group_of[row_id].inputs._replace(situation=situation)
+        yield self._group_of[row_id].inputs._replace(forecast_inputs=forecast_inputs)
         for sibling in self.siblings_of(row_id):
             inputs = self._group_of[sibling].inputs
-            controls = dict(inputs.siblings) | {self._bindings[row_id].key.name: situation.own}
+            controls = dict(inputs.siblings) | {self._bindings[row_id].key.name: forecast_inputs.own}
             # The booking that the sibling's status reports may be one that is about to end.
-            yield inputs._replace(situation=replace(inputs.situation, siblings=()), siblings=tuple(controls.items()))
+            yield inputs._replace(
+                forecast_inputs=replace(inputs.forecast_inputs, siblings=()), siblings=tuple(controls.items())
+            )
 
-    def _join_group(self, scope: Scope, row: MachineRow, situation: Situation) -> MachineRow:
-        inputs = _Inputs(scope, f"{row.namespace}/{row.schedule}", situation, self._sibling_controls(row))
+    def _join_group(self, scope: Scope, row: MachineRow, forecast_inputs: ForecastInputs) -> MachineRow:
+        inputs = _Inputs(scope, f"{row.namespace}/{row.schedule}", forecast_inputs, self._sibling_controls(row))
         group = self._groups.get(inputs)
         if group is None:
             group = _Group(f"{inputs.schedule_id}/forecast/{next(self._numbers)}", inputs)
@@ -152,18 +156,20 @@ class MachineForecasts:
             self._group_of[row.id] = group
             group.machines += 1
         # A duplicate only keeps a lending from beginning. It does not keep one from ending.
-        ends_as_planned = row.blocker == Blocker.DUPLICATE and situation.running
-        removal_hangs = row.word == Word.LATE and not situation.running
+        ends_as_planned = row.blocker == Blocker.DUPLICATE and forecast_inputs.running
+        removal_hangs = row.word == Word.LATE and not forecast_inputs.running
         # Under a hold, status does not report a join that fails. Nor does it tell that a sibling has lost the server.
         has_no_node = row.word == Word.JOINING or row.not_joined
-        join_may_hang = has_no_node and (row.paused or row.unconfirmed) and situation.running
+        join_may_hang = has_no_node and (row.paused or row.unconfirmed) and forecast_inputs.running
         may_not_answer = join_may_hang or row.word == Word.NOT_CONFIRMED
-        is_held_up = bool(row.blocker) or removal_hangs or may_not_answer or self._waits_for_sibling(row, situation)
+        is_held_up = (
+            bool(row.blocker) or removal_hangs or may_not_answer or self._waits_for_sibling(row, forecast_inputs)
+        )
         return replace(row, forecast=group.row_id if not is_held_up or ends_as_planned else "")
 
-    def _waits_for_sibling(self, row: MachineRow, situation: Situation) -> bool:
+    def _waits_for_sibling(self, row: MachineRow, forecast_inputs: ForecastInputs) -> bool:
         """Whether a machine is wanted and has no Machine, so that its lending depends on the end of a sibling's."""
-        binding = self._bindings.get(row.id) if row.wanted and not row.paused and not situation.running else None
+        binding = self._bindings.get(row.id) if row.wanted and not row.paused and not forecast_inputs.running else None
         return binding is not None and bool(self.servers.of(binding).siblings)
 
     def _leave_group(self, row_id: str) -> None:
@@ -205,7 +211,7 @@ class MachineForecasts:
                 continue
             inputs, updated = group.inputs, self._with_sibling_fields(row)
             if updated != row or self._sibling_controls(row) != inputs.siblings:
-                self._feed.put(inputs.scope, self._join_group(inputs.scope, updated, inputs.situation))
+                self._feed.put(inputs.scope, self._join_group(inputs.scope, updated, inputs.forecast_inputs))
 
     def _follow_schedules(self) -> None:
         """Mark the forecasts whose schedule or outlook has changed in the feed."""
@@ -227,8 +233,8 @@ class MachineForecasts:
             return 1
         found = self._feed.get(outlook_id(inputs.schedule_id))
         outlook = found if isinstance(found, RowOutlook) else None
-        situation = inputs.situation.with_siblings(dict(inputs.siblings), self._clock.now())
-        row = forecast_row(group.row_id, situation, schedule.row, outlook, self._clock.now())
+        forecast_inputs = inputs.forecast_inputs.with_siblings(dict(inputs.siblings), self._clock.now())
+        row = forecast_row(group.row_id, forecast_inputs, schedule.row, outlook, self._clock.now())
         # The row tells of the machines and of their schedule, so a viewer needs the right to list both.
         self._feed.put(inputs.scope, row, second_scope=schedule.scope)
         return 1 if outlook is None else 1 + len(outlook.windows)

@@ -7,33 +7,33 @@ from datetime import UTC, datetime
 import msgspec
 
 from fivespot.forecast.forecast import Period
+from fivespot.forecast.inputs import ForecastInputs
 from fivespot.forecast.lending import FOREVER, Lending, Window, announced_windows, forecast_machine
-from fivespot.forecast.situation import Situation
 from fivespot.views.times import return_of
 
 from .model import RowForecast, RowOutlook, ScheduleRow, stamp
 
 
 def forecast_row(
-    row_id: str, situation: Situation, schedule: ScheduleRow, outlook: RowOutlook | None, now: datetime
+    row_id: str, forecast_inputs: ForecastInputs, schedule: ScheduleRow, outlook: RowOutlook | None, now: datetime
 ) -> RowForecast:
     """Forecast the lendings as far as the schedule's outlook or its status reaches."""
     windows, known_until = _known_windows(schedule, outlook, int(now.timestamp()))
     # The period includes its last instant, because the status may announce that a window begins then.
-    forecast = forecast_machine(situation, windows, Period(now, _instant(known_until + 1)))
-    lendings = [_encoded(lending, situation) for lending in forecast.lendings]
+    forecast = forecast_machine(forecast_inputs, windows, Period(now, _instant(known_until + 1)))
+    lendings = [_encoded(lending, forecast_inputs) for lending in forecast.lendings]
     released = forecast.released(now) if forecast.kept_by_owner(now) else None
     return RowForecast(row_id, msgspec.Raw(msgspec.json.encode(lendings)), stamp(released))
 
 
 def is_wanted_now(
-    situation: Situation, schedule: ScheduleRow | None, outlook: RowOutlook | None, now: datetime
+    forecast_inputs: ForecastInputs, schedule: ScheduleRow | None, outlook: RowOutlook | None, now: datetime
 ) -> bool:
     """Whether the forecast has a machine lent now. A schedule that gives no verdict may be active."""
     windows = [Window(now)]
     if schedule is not None and schedule.state != "unresolved":
         windows, _ = _known_windows(schedule, outlook, int(now.timestamp()))
-    decision = forecast_machine(situation, windows, Period(now, now)).decision_at(now)
+    decision = forecast_machine(forecast_inputs, windows, Period(now, now)).decision_at(now)
     return not decision.want.down and not decision.freezes
 
 
@@ -52,11 +52,11 @@ def _known_windows(schedule: ScheduleRow, outlook: RowOutlook | None, now: int) 
     return announced_windows(_instant(now), announced, active=active), next_change or now
 
 
-def _encoded(lending: Lending, situation: Situation) -> tuple[int | None, ...]:
+def _encoded(lending: Lending, forecast_inputs: ForecastInputs) -> tuple[int | None, ...]:
     shutdown = lending.shutdown
     if shutdown is None or lending.too_short:
         return stamp(lending.start), stamp(lending.close)
-    drain, back, promised = return_of(shutdown, situation)
+    drain, back, promised = return_of(shutdown, forecast_inputs)
     return (*map(stamp, (lending.start, lending.close, shutdown.unwanted, drain, back)), int(promised))
 
 

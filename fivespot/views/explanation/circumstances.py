@@ -78,7 +78,9 @@ def circumstances(evaluated: Evaluated, name: str) -> Circumstances:
         may_go_on=evaluated.plan.verdict.active and bool(hold_end and close and close < hold_end),
         next_lending=next_lending,
         deleting=snapshot.head.deleting,
-        running=evaluated.situation.running if evaluated.uncertain else machine is not None and not machine.deleting,
+        running=evaluated.forecast_inputs.running
+        if evaluated.uncertain
+        else machine is not None and not machine.deleting,
     )
 
 
@@ -93,7 +95,7 @@ def _next_lending(evaluated: Evaluated) -> Fact | None:
         return Fact(Claim.BACK_AT_LEAST, until) if until is not None and until > now else None
     starts = (each.start for each in forecast.lendings if each.start and each.start > now and not each.too_short)
     if (start := next(starts, None)) is not None:
-        is_sure = start == next_transition and is_sure_to_lend(evaluated.schedule, evaluated.situation)
+        is_sure = start == next_transition and is_sure_to_lend(evaluated.schedule, evaluated.forecast_inputs)
         return Fact(Claim.BACK_UNTIL if evaluated.plan.verdict.active or is_sure else Claim.BACK_AT_LEAST, start)
     if (earliest := forecast.released(now)) is None:
         return None

@@ -113,7 +113,7 @@ def _effect_of_opening(evaluated: Evaluated, facts: Circumstances, at: datetime)
         return Claim.OPENS_DURING_GRACE
     if evaluated.around.shared:
         return Claim.OPENS_IF_IT_IS_FREE
-    if not is_sure_to_lend(evaluated.schedule, evaluated.situation):
+    if not is_sure_to_lend(evaluated.schedule, evaluated.forecast_inputs):
         return Claim.OPENS_LATE
     return Claim.OPENS_DURING_DRAIN if facts.ending is not None and at < facts.ending.back else Claim.OPENS_AND_LENDS
 

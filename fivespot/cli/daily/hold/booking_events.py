@@ -7,22 +7,24 @@ from datetime import datetime
 
 from fivespot.contract.reclaim import Reclaim
 from fivespot.forecast.forecast import Period
+from fivespot.forecast.inputs import ForecastInputs
 from fivespot.forecast.lending import FOREVER, Window, forecast_machine
-from fivespot.forecast.situation import Situation
 from fivespot.views.facts import Claim, Fact
 
 
-def booking_events(booking: Reclaim, situation: Situation, windows: list[Window], now: datetime) -> Iterator[Fact]:
+def booking_events(
+    booking: Reclaim, forecast_inputs: ForecastInputs, windows: list[Window], now: datetime
+) -> Iterator[Fact]:
     """Yield the drain that a booking causes, its start and its end.
 
     :param windows: the active periods that the schedule has announced. After them it may be active at any time.
     """
     close = windows[-1].close if windows else None
-    forecast = forecast_machine(situation, [*windows, *([Window(close)] if close else ())], Period(now, FOREVER))
+    forecast = forecast_machine(forecast_inputs, [*windows, *([Window(close)] if close else ())], Period(now, FOREVER))
     for lending in forecast.lendings:
         if lending.close == booking.start and lending.shutdown is not None and not lending.too_short:
             drain = lending.shutdown.drain
-            certain = situation.running and lending.start is None and (close is None or drain < close)
+            certain = forecast_inputs.running and lending.start is None and (close is None or drain < close)
             if certain:
                 yield Fact(Claim.DRAIN_BEGINS, drain)
             else:

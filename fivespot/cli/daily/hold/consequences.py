@@ -202,7 +202,7 @@ def _of_booking(evaluated: Evaluated, booking: Reclaim, *, stuck: bool) -> tuple
     if evaluated.provider is None:
         # This user may not read the schedule, which is thus known for this instant only.
         windows = [Window(now, now)]
-    events = booking_events(booking, evaluated.situation, windows, now)
+    events = booking_events(booking, evaluated.forecast_inputs, windows, now)
     if not stuck:
         return tuple(events)
     # Of a blocked machine, only the booking's own times are certain.
@@ -237,4 +237,4 @@ def _caveat(evaluated: Evaluated, booking: Reclaim | None) -> str:
         return booking_caveat(status) if snapshot.booked == booking.start else ""
     if snapshot.reclaim is None:
         return booking_caveat(status)
-    return caveat(snapshot.reclaim, evaluated.situation, status, snapshot.now)
+    return caveat(snapshot.reclaim, evaluated.forecast_inputs, status, snapshot.now)

@@ -11,6 +11,7 @@ from typing import Final
 from fivespot.api import names
 from fivespot.cli.shared.cluster.kinds import MACHINE
 from fivespot.forecast.forecast import Period
+from fivespot.forecast.inputs import forecast_inputs_of
 from fivespot.forecast.lending import (
     FOREVER,
     Window,
@@ -18,7 +19,6 @@ from fivespot.forecast.lending import (
     forecast_machine,
     usual_shutdown,
 )
-from fivespot.forecast.situation import situation_of
 from fivespot.lending.controls import HOLD, Want
 from fivespot.lending.pause import Pause, read_pause
 from fivespot.lending.problems import Code
@@ -84,7 +84,7 @@ def _reclaim_reminder(annotator: Annotator, obj: Object) -> str:
 async def _hold_warning(annotator: Annotator, obj: Object, pause: Pause) -> str:
     """Return a suffix for the output if the new hold has no effect, or delays a drain with a deadline; else ""."""
     summary = summarize_machine(obj)
-    forecast_inputs = situation_of(obj.decode(truncate=True), annotator.now)
+    forecast_inputs = forecast_inputs_of(obj.decode(truncate=True), annotator.now)
     decision = decision_at(forecast_inputs, annotator.now)
     if decision.want is Want.KILLED:
         return "; its kill switch is on, and acts all the same"

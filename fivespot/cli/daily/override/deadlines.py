@@ -13,13 +13,13 @@ from math import ceil
 
 from fivespot.cli.shared.cluster.session import Session
 from fivespot.forecast.forecast import Period
+from fivespot.forecast.inputs import forecast_inputs_of
 from fivespot.forecast.lending import (
     FOREVER,
     Window,
     forecast_machine,
     usual_shutdown,
 )
-from fivespot.forecast.situation import situation_of
 from fivespot.lending.kinds import ScheduleId
 from fivespot.providers.references import Target, negated_by
 from fivespot.runtime import ApiError, ConfigError, Object
@@ -72,11 +72,11 @@ async def opening_warning(session: Session, schedule: ScheduleId, window: Window
         # A schedule that builds on this one may have other windows, so its machines are left out.
         if summarize_machine(machine).schedule != schedule:
             continue
-        situation = situation_of(machine.decode(truncate=True), now)
-        lendings = forecast_machine(situation, [window], Period(now, FOREVER)).lendings
+        forecast_inputs = forecast_inputs_of(machine.decode(truncate=True), now)
+        lendings = forecast_machine(forecast_inputs, [window], Period(now, FOREVER)).lendings
         if any(lending.too_short and (lending.start or now) <= window.opens for lending in lendings):
             skipped.append(machine.key.name)
-        elif situation.early_drain is not None and window.opens <= now:
+        elif forecast_inputs.early_drain is not None and window.opens <= now:
             drained.append(machine.key.name)
 
     sentences = []
@@ -118,11 +118,11 @@ async def _machines_lent_by(session: Session, schedule: ScheduleId, verdict: boo
 
 def _notice_missed(machine: Object, close: datetime, now: datetime) -> timedelta | None:
     """Return the notice that a lent machine needs before ``close``, if it gets less and so drains too late."""
-    situation = situation_of(machine.decode(truncate=True), now)
-    usual = usual_shutdown(situation.terms, close)
-    if not situation.running or usual.gone is None or now <= usual.unwanted:
+    forecast_inputs = forecast_inputs_of(machine.decode(truncate=True), now)
+    usual = usual_shutdown(forecast_inputs.terms, close)
+    if not forecast_inputs.running or usual.gone is None or now <= usual.unwanted:
         return None
-    shutdown = forecast_machine(situation, [Window(now, close)], Period(now, FOREVER)).first_shutdown
-    if shutdown is not None and shutdown.drain <= situation.terms.latest_drain_start(usual.gone):
+    shutdown = forecast_machine(forecast_inputs, [Window(now, close)], Period(now, FOREVER)).first_shutdown
+    if shutdown is not None and shutdown.drain <= forecast_inputs.terms.latest_drain_start(usual.gone):
         return None
     return close - usual.unwanted

@@ -16,9 +16,9 @@ from fivespot.api import ConditionType, InvalidObject, names, validate_machine
 from fivespot.contract.reclaim import deciding
 from fivespot.controllers.scheduledmachine import reported_booking
 from fivespot.forecast.forecast import Forecast, Interval, Period
+from fivespot.forecast.inputs import ForecastInputs, forecast_inputs_of
 from fivespot.forecast.lending import Lending, Window, decision_at, forecast_machine
 from fivespot.forecast.schedules import Schedule
-from fivespot.forecast.situation import Situation, situation_of
 from fivespot.lending.controls import HOLD, Want
 from fivespot.lending.health import health_of
 from fivespot.lending.inputs import read_inputs, unchecked_head
@@ -47,7 +47,7 @@ class _Group(NamedTuple):
     :param skipped: no Machine was created in the current window, and the deadline is now too near for one.
     """
 
-    situation: Situation
+    forecast_inputs: ForecastInputs
     set_name: str
     note: str
     skipped: bool
@@ -76,7 +76,9 @@ class MachineTimeline:
             lent.append(Interval(each.start or period.start, shutdown.drain if shutdown else period.end, None))
             if shutdown is not None:
                 draining.append(
-                    Interval(shutdown.drain, shutdown.gone or shutdown.drain + self.group.situation.terms.drain, None)
+                    Interval(
+                        shutdown.drain, shutdown.gone or shutdown.drain + self.group.forecast_inputs.terms.drain, None
+                    )
                 )
         return [each for each in lent if each.start < each.end], draining
 
@@ -104,10 +106,10 @@ def machine_timelines(
     for body, binding in machines:
         if not _follows(body, schedule):
             continue
-        situation = situation_of(body, now).with_siblings(servers.of(binding).coming_controls(now), now)
+        forecast_inputs = forecast_inputs_of(body, now).with_siblings(servers.of(binding).coming_controls(now), now)
         # A timeline is computed from the spec of the schedule, and may come from files, which have no Leases.
         around = surroundings_of(binding.key, None, NO_LAPSE, siblings, now)
-        if (group := _group_of(body, situation, around, period, now)) is not None:
+        if (group := _group_of(body, forecast_inputs, around, period, now)) is not None:
             groups.setdefault(group, []).append(_name(body))
     if not groups:
         return []
@@ -119,7 +121,7 @@ def machine_timelines(
     tables: dict[object, MachineTimeline] = {}
     for group, members in groups.items():
         lendings = tuple(_lendings(group, windows, period, now, open_before))
-        appearance = (group.set_name, group.note, group.situation.terms, lendings)
+        appearance = (group.set_name, group.note, group.forecast_inputs.terms, lendings)
         earlier_members = tables[appearance].names if appearance in tables else ()
         tables[appearance] = MachineTimeline([*earlier_members, *members], group, lendings)
     return list(tables.values())
@@ -129,11 +131,16 @@ def _lendings(
     group: _Group, windows: list[Window], period: Period, now: datetime, open_before: Callable[[datetime], bool]
 ) -> list[Lending]:
     """Forecast a group's cycles of creation and removal, given the windows in which its schedule is active."""
-    situation = group.situation
+    forecast_inputs = group.forecast_inputs
     first = windows[0] if windows else None
-    if first and first.close and first.opens <= period.start and not (situation.early_drain or situation.running):
+    if (
+        first
+        and first.close
+        and first.opens <= period.start
+        and not (forecast_inputs.early_drain or forecast_inputs.running)
+    ):
         # The period may begin during a hand-back. To show that lending, the forecast has to begin before it was due.
-        due = situation.terms.unwanted_for_close(first.close)
+        due = forecast_inputs.terms.unwanted_for_close(first.close)
         if due <= period.start and open_before(due):
             period = Period(due - timedelta(seconds=1), period.end)
             windows = [first._replace(opens=period.start), *windows[1:]]
@@ -143,7 +150,7 @@ def _lendings(
             return False
         return lending.shutdown.unwanted <= now < lending.close
 
-    lendings = forecast_machine(situation, windows, period, now=now).lendings
+    lendings = forecast_machine(forecast_inputs, windows, period, now=now).lendings
     return [replace(lending, too_short=True) if was_skipped(lending) else lending for lending in lendings]
 
 
@@ -166,13 +173,13 @@ def _follows(body: Mapping[str, Any], schedule: Schedule) -> bool:
 
 
 def _group_of(
-    body: Mapping[str, Any], situation: Situation, around: Surroundings, period: Period, now: datetime
+    body: Mapping[str, Any], forecast_inputs: ForecastInputs, around: Surroundings, period: Period, now: datetime
 ) -> _Group | None:
     """Return a machine's grouping key; None if it simply follows its schedule, and so needs no table of its own."""
     status = Status(body.get("status"))
     set_name = text_at(body, "metadata", "labels", names.LABEL_SET)
-    note = "; ".join(dict.fromkeys([*_problems(body, status, around, now), *_notes(situation, status, now)]))
-    if not (note or set_name or situation.siblings) and value_at(body, "spec", "handback") is None:
+    note = "; ".join(dict.fromkeys([*_problems(body, status, around, now), *_notes(forecast_inputs, status, now)]))
+    if not (note or set_name or forecast_inputs.siblings) and value_at(body, "spec", "handback") is None:
         return None
     if problems := _invalid_timeouts(body):
         raise ConfigError(f"{names.KIND}/{_name(body)}: {'; '.join(problems)}")
@@ -180,11 +187,13 @@ def _group_of(
     # The present state of the Machine says nothing about a period that begins at another time, unless a hold,
     # a pause or the administrator's stop preserves that state.
     begins_now = abs(period.start - now) < timedelta(minutes=1)
-    frozen = decision_at(situation, max(now, period.start)).freezes
-    if not frozen and not (begins_now and situation.unwanted_since):
-        situation = structs.replace(situation, running=False, unwanted_since=None, grace_end=None, last_close=None)
+    frozen = decision_at(forecast_inputs, max(now, period.start)).freezes
+    if not frozen and not (begins_now and forecast_inputs.unwanted_since):
+        forecast_inputs = structs.replace(
+            forecast_inputs, running=False, unwanted_since=None, grace_end=None, last_close=None
+        )
     skipped = status.decided_by == Want.HANDING_BACK and status.handback_close is None
-    return _Group(situation, set_name, note, skipped)
+    return _Group(forecast_inputs, set_name, note, skipped)
 
 
 def _invalid_timeouts(body: Mapping[str, Any]) -> list[str]:
@@ -206,10 +215,10 @@ def _problems(body: Mapping[str, Any], status: Status, around: Surroundings, now
     ]
 
 
-def _notes(situation: Situation, status: Status, now: datetime) -> Iterator[str]:
+def _notes(forecast_inputs: ForecastInputs, status: Status, now: datetime) -> Iterator[str]:
     """Describe the controls that outrank the schedule, and the bookings to come."""
-    own = situation.own
-    decision = decision_at(situation, now)
+    own = forecast_inputs.own
+    decision = decision_at(forecast_inputs, now)
     yield from (f"stays as it is during {freeze.name}" for freeze in decision.freezes if freeze is not HOLD)
     if decision.want is Want.RECLAIMED:
         yield str(deciding(own.reclaims, now))

@@ -72,7 +72,7 @@ def _names(machines: Sequence[MachineTimeline]) -> list[str]:
 
 
 def _due(machine: MachineTimeline) -> str:
-    if (handback := machine.group.situation.terms.handback) is None:
+    if (handback := machine.group.forecast_inputs.terms.handback) is None:
         return ""
     return f": due back {f'{length(handback.deadline)} after' if handback.deadline else 'at'} the close"
 

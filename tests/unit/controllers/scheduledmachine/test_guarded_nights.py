@@ -9,8 +9,8 @@ import pytest
 from fivespot.api import names
 from fivespot.contract.reclaim import Emergency
 from fivespot.forecast.forecast import Period
+from fivespot.forecast.inputs import situation_of
 from fivespot.forecast.lending import Window, forecast_machine
-from fivespot.forecast.situation import situation_of
 from fivespot.history.record import read_history
 from fivespot.lending.bookings import new_reclaim
 from fivespot.lending.pause import Pause

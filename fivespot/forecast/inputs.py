@@ -44,7 +44,7 @@ class EarlyDrain(NamedTuple):
     close: datetime
 
 
-class Situation(msgspec.Struct, frozen=True, kw_only=True):
+class ForecastInputs(msgspec.Struct, frozen=True, kw_only=True):
     """The input of a forecast. Machines on one schedule with equal inputs have the same future."""
 
     terms: DeadlineTerms
@@ -64,7 +64,7 @@ class Situation(msgspec.Struct, frozen=True, kw_only=True):
     """The end of the past window from which the deadline of a running Machine counts."""
     early_drain: EarlyDrain | None = None
 
-    def with_siblings(self, others: Mapping[str, OwnControls], now: datetime) -> Situation:
+    def with_siblings(self, others: Mapping[str, OwnControls], now: datetime) -> ForecastInputs:
         """Add the siblings' reclaims and kill switches. Status lacks their ends, and has only one booking."""
         if not others:
             return self
@@ -75,17 +75,17 @@ class Situation(msgspec.Struct, frozen=True, kw_only=True):
         return replace(self, external=external, siblings=siblings)
 
 
-def situation_of(body: Mapping[str, Any], now: datetime) -> Situation:
+def forecast_inputs_of(body: Mapping[str, Any], now: datetime) -> ForecastInputs:
     """Read a ScheduledMachine from a cluster or a file."""
     head, status = unchecked_head(body), Status(body.get("status"))
-    return read_situation(read_inputs(head, body, status), status, health_of(status, head.generation), now)
+    return read_forecast_inputs(read_inputs(head, body, status), status, health_of(status, head.generation), now)
 
 
-def read_situation(inputs: LendingInputs, status: Status, health: Health, now: datetime) -> Situation:
-    """Do as :func:`situation_of`, for a caller that has already taken the object apart."""
+def read_forecast_inputs(inputs: LendingInputs, status: Status, health: Health, now: datetime) -> ForecastInputs:
+    """Do as :func:`forecast_inputs_of`, for a caller that has already taken the object apart."""
     reason = status.decided_by
     running = (status.has_machine or health.lent) and not status.machine_deleting
-    return Situation(
+    return ForecastInputs(
         terms=inputs.terms,
         own=_relevant_controls(with_host(inputs.own, status.host, now), now),
         external=_reported_external_controls(status, health, deleting=inputs.deleting),
