@@ -140,7 +140,7 @@ def _in_context(found: Evaluated, context: Context) -> Evaluated:
     if context.edited is not None:
         # Caches drop the managedFields, from which the explanation dates an order.
         metadata["managedFields"] = [{"time": rfc3339(context.edited)}]
-    return replace(found, around=context.around, body={**found.body, "metadata": metadata})
+    return replace(found, related=context.related, body={**found.body, "metadata": metadata})
 
 
 def _brief(explanation: Explanation, short: Brief) -> dict[str, Any]:

@@ -27,7 +27,7 @@ from fivespot.lending.status import Status
 from fivespot.views.blockers import (
     IDLE,
     Blocker,
-    Surroundings,
+    RelatedObjects,
     cut_off,
     idle_controller,
     is_late_unreported,
@@ -78,28 +78,28 @@ class ServerState:
     health: Health
     now: datetime | None = None
 
-    def at(self, now: datetime, around: Surroundings) -> Self:
+    def at(self, now: datetime, related: RelatedObjects) -> Self:
         """Return the state at an instant. Of a set or a capacity, only the schedule counts beside the clock."""
-        health = self.health.at(now, around.schedule)
+        health = self.health.at(now, related.schedule)
         if self.kind is not MACHINES:
             return replace(self, health=health, now=now)
         health = with_changed_host_id(health, self.status.unconfirmed, self.inputs.server)
         health = with_missed_booking(health, self.status, self.inputs.own.reclaims, now)
-        health = ServerState(self.kind, self.status, self.inputs, health)._with_blockers(around, now)
-        if around.handback is not None and depends_on_siblings(health):
-            health = health.with_problem(around.handback.problem)
+        health = ServerState(self.kind, self.status, self.inputs, health)._with_blockers(related, now)
+        if related.handback is not None and depends_on_siblings(health):
+            health = health.with_problem(related.handback.problem)
         return replace(self, health=health, now=now)
 
-    def _with_blockers(self, around: Surroundings, now: datetime) -> Health:
+    def _with_blockers(self, related: RelatedObjects, now: datetime) -> Health:
         status, health = self.status, self.health
         stays_back = health.current and health.settled and status.decided_by in (Want.KILLED, Want.DISABLED)
         if stays_back and not health.server_in_use:
             return health
-        idle = idle_controller(health, status, self.inputs, around, now)
+        idle = idle_controller(health, status, self.inputs, related, now)
         blocked = cut_off(health, status) or (not_joined(health, status, now) if self.place is Word.JOINING else None)
         # A duplicate only keeps a lending from beginning, so it must not hide a server that fails.
-        if blocked is None and around.duplicate and not (health.wanted and status.has_machine) and not self._fails:
-            blocked = listed_twice(around.duplicate)
+        if blocked is None and related.duplicate and not (health.wanted and status.has_machine) and not self._fails:
+            blocked = listed_twice(related.duplicate)
         health = health.with_problem(idle).with_problem(blocked)
         if hold_is_over(self.inputs.own, status, health, now) and replace(self, health=health).unattended:
             return health._replace(problems=tuple(each for each in health.problems if each.code is not Code.HELD))

@@ -24,6 +24,7 @@ from fivespot.views.reader import (
     set_of,
     with_fault_below,
 )
+from fivespot.views.related import LendingReader
 from fivespot.views.summaries import (
     LendingSummary,
     health_json,
@@ -32,7 +33,6 @@ from fivespot.views.summaries import (
     summarize_cluster_machine,
     summarize_schedule,
 )
-from fivespot.views.surroundings import LendingReader
 from fivespot.views.urgency import Urgency
 from fivespot.views.wording import natural, stable_word
 

@@ -22,9 +22,9 @@ from fivespot.views.blockers import Blocker
 from fivespot.views.leaders import CLUSTER_API_LEASE, NO_LAPSE, Leaders
 from fivespot.views.plain_words import plain
 from fivespot.views.reader import ClusterReader, list_schedules, optional_lendings, with_fault_below
+from fivespot.views.related import LendingReader
 from fivespot.views.shown_problems import problem_line
 from fivespot.views.summaries import LendingSummary, summarize, summarize_schedule
-from fivespot.views.surroundings import LendingReader
 from fivespot.views.urgency import urgency_of
 from fivespot.views.wording import count, sentence
 
@@ -74,10 +74,10 @@ class Scope(Protocol):
 async def _read_lending(lendings: LendingReader, kind: LendableKind, obj: Object, now: datetime) -> LendingSummary:
     """Read a lending without the faults of other objects, each of which has one finding of its own."""
     found = summarize(kind, obj)
-    around = (await lendings.around(found))._replace(duplicate="", handback=None)
-    timed = found.at(now, around)
+    related = (await lendings.related(found))._replace(duplicate="", handback=None)
+    timed = found.at(now, related)
     schedule_overdue = any(each.reason == Blocker.SCHEDULE for each in timed.health.problems)
-    return found.at(now, around._replace(schedule=None, stale_schedule=None)) if schedule_overdue else timed
+    return found.at(now, related._replace(schedule=None, stale_schedule=None)) if schedule_overdue else timed
 
 
 async def _lapsed_cluster_api(scope: Scope, machines: Sequence[Object]) -> Leaders:

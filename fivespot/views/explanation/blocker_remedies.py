@@ -24,13 +24,13 @@ def blocker_remedies(evaluated: Evaluated) -> Iterator[Remedy]:
     """Yield the remedy for what blocks a machine, and the way to get its server back meanwhile."""
     head, state = evaluated.snapshot.head, evaluated.state
     status, blocker = state.status, state.blocker
-    if blocker is Blocker.MANAGER and evaluated.around.leaders.left_together:
+    if blocker is Blocker.MANAGER and evaluated.related.leaders.left_together:
         advice = "check that the API server accepts writes, and that etcd has space; the manager's log has the error"
         yield Remedy("CheckAPIServer", advice, f"kubectl -n {names.SYSTEM_NAMESPACE} logs deployment/5spot-controller")
     elif blocker is Blocker.MANAGER:
         advice = "start a manager, or read in the log of one that runs why it does not act"
         yield Remedy("CheckManager", advice, SEE_MANAGER)
-    elif blocker is Blocker.CLUSTER_API and evaluated.around.with_machine(evaluated.snapshot.machine).cluster_lost:
+    elif blocker is Blocker.CLUSTER_API and evaluated.related.with_machine(evaluated.snapshot.machine).cluster_lost:
         advice = "find out why Cluster API cannot log in to the workload cluster, whose certificate may have expired"
         yield Remedy("CheckCluster", advice, f"fivespot doctor -n {head.namespace} --check clusters")
     elif blocker is Blocker.CLUSTER_API:

@@ -89,7 +89,7 @@ def _next_lending(evaluated: Evaluated) -> Fact | None:
     now, next_transition, forecast = evaluated.snapshot.now, evaluated.announced, evaluated.forecast
     if not isinstance(evaluated.snapshot.world.resolution, Resolved) or evaluated.holder_key is not None:
         return None
-    if evaluated.around.shared:
+    if evaluated.related.shared:
         # Of what keeps this ScheduledMachine back, only a reclaim binds the other one too.
         until = forecast.released(now) if evaluated.plan.want is Want.RECLAIMED else None
         return Fact(Claim.BACK_AT_LEAST, until) if until is not None and until > now else None

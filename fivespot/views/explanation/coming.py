@@ -111,7 +111,7 @@ def _effect_of_opening(evaluated: Evaluated, facts: Circumstances, at: datetime)
         return None
     if _in_grace_at(facts, at):
         return Claim.OPENS_DURING_GRACE
-    if evaluated.around.shared:
+    if evaluated.related.shared:
         return Claim.OPENS_IF_IT_IS_FREE
     if not is_sure_to_lend(evaluated.schedule, evaluated.forecast_inputs):
         return Claim.OPENS_LATE

@@ -58,7 +58,7 @@ def remedies(evaluated: Evaluated, user: str = "") -> Iterator[Remedy]:
         yield from _for_denied_reads(evaluated)
     # Nothing else helps while something blocks the machine.
     yield from solving(blocker_remedies(evaluated), *Code)
-    if (handback := evaluated.around.handback) is not None and handback.problem in health.problems:
+    if (handback := evaluated.related.handback) is not None and handback.problem in health.problems:
         advice, command = "see how to check its server", f"fivespot why {handback.reported_by}"
         yield Remedy("ExplainMachine", advice, command, solves=(Code.NOT_CONFIRMED,))
     if evaluated.holder is not None:
@@ -131,7 +131,7 @@ def _for_failing_schedule(evaluated: Evaluated) -> Iterator[Remedy]:
     resource = _resource(evaluated, GroupKind(names.PROVIDER_GROUP, kind))
     show = f"kubectl -n {namespace} describe {resource} {name}"
     see_manager = [Remedy("CheckManager", "see whether the manager runs", SEE_MANAGER)] if kind in SHIPPED else []
-    if (below := evaluated.around.fault_below) is not None:
+    if (below := evaluated.related.fault_below) is not None:
         yield remedy_below(below)
         if below.is_cause:
             return
@@ -161,7 +161,7 @@ def _for_failing_schedule(evaluated: Evaluated) -> Iterator[Remedy]:
         else:
             yield Remedy("DescribeSchedule", "repair the schedule; to see its conditions and events", show)
         return
-    if evaluated.around.stale_schedule is not None:
+    if evaluated.related.stale_schedule is not None:
         yield from see_manager
         yield Remedy("DescribeSchedule", "see whether the schedule's controller runs and reports", show)
 

@@ -25,9 +25,9 @@ from fivespot.views.facts import Claim, Fact
 from fivespot.views.leaders import NO_LAPSE
 from fivespot.views.plain_words import plain
 from fivespot.views.reader import ClusterReader, ScheduleState, schedule_state, set_of
+from fivespot.views.related import LendingReader
 from fivespot.views.shown_problems import problem_line, problems_line
 from fivespot.views.summaries import LendingSummary, ScheduleSummary, health_json, summarize_machine
-from fivespot.views.surroundings import LendingReader
 from fivespot.views.urgency import Urgency
 from fivespot.views.wording import count, counted, natural, sentence, stable_word
 

@@ -15,8 +15,8 @@ from fivespot.runtime.objects import rfc3339
 from fivespot.views.explanation.schedule_remedies import remedy_below
 from fivespot.views.explanation.verdict import Remedy, Settled, edit_remedy
 from fivespot.views.reader import ClusterReader, optional_lendings, schedule_state, sources_of, with_fault_below
+from fivespot.views.related import LendingReader
 from fivespot.views.summaries import LendingSummary, ScheduleSummary, summarize, summarize_machine, summarize_schedule
-from fivespot.views.surroundings import LendingReader
 from fivespot.views.wording import sentence, stable_word, verdict_phrase
 
 

@@ -27,14 +27,14 @@ from fivespot.runtime import Clock, FivespotError, Key, Object
 from fivespot.runtime.objects import rfc3339
 from fivespot.views.blockers import Blocker
 from fivespot.views.explanation.explain import Explanation, explain
-from fivespot.views.explanation.judge import Evaluated, judge_object, with_surroundings
+from fivespot.views.explanation.judge import Evaluated, judge_object, with_related_objects
 from fivespot.views.explanation.live import LiveInputs, SharedReads
 from fivespot.views.explanation.verdict import Settled
 from fivespot.views.facts import Claim, Fact, joined
 from fivespot.views.leaders import lapsed, read_leases
+from fivespot.views.related import LendingReader
 from fivespot.views.server import Word
 from fivespot.views.summaries import summarize_machine
-from fivespot.views.surroundings import LendingReader
 from fivespot.views.unreported import unreported_control
 
 from .annotation import Annotator, Outcome
@@ -126,7 +126,7 @@ class _Preview:
         inputs = LiveInputs(client, None, self.shared)
         obj = _just_written(obj, self.clock.now())
         evaluated = await judge_object(client, self.clock, obj, inputs, capi_version=None, answers=Answers())
-        evaluated = await with_surroundings(evaluated, obj, self.lendings)
+        evaluated = await with_related_objects(evaluated, obj, self.lendings)
         explanation = explain(evaluated)
         if explanation.settled is Settled.CANNOT_TELL:
             return None

@@ -26,8 +26,8 @@ from fivespot.runtime import ApiError, Object, TransportError
 from fivespot.runtime.objects import replace, rfc3339
 from fivespot.views.blockers import Blocker
 from fivespot.views.explanation.control_remedies import ending_needs_force
+from fivespot.views.related import LendingReader
 from fivespot.views.summaries import summarize_machine
-from fivespot.views.surroundings import LendingReader
 
 from .annotation import Annotator, EndAndReason, Outcome
 

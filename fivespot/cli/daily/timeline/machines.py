@@ -29,11 +29,11 @@ from fivespot.lending.server_view import Servers, read_binding
 from fivespot.lending.status import Status, text_at, value_at
 from fivespot.runtime import ConfigError
 from fivespot.runtime.objects import group_of, rfc3339
-from fivespot.views.blockers import Surroundings
+from fivespot.views.blockers import RelatedObjects
 from fivespot.views.leaders import NO_LAPSE
+from fivespot.views.related import related_objects_of
 from fivespot.views.server import ServerState
 from fivespot.views.shown_problems import problem_line
-from fivespot.views.surroundings import surroundings_of
 
 _TIMEOUTS: Final = ("spec.handback", "spec.gracefulShutdownTimeout", "spec.nodeDrainTimeout")
 _CONTRADICT_FORECAST: Final = (*RETURN_CODES, Code.START_MISSED, Code.OUT_OF_DATE, Code.BLOCKED)
@@ -108,8 +108,8 @@ def machine_timelines(
             continue
         forecast_inputs = forecast_inputs_of(body, now).with_siblings(servers.of(binding).coming_controls(now), now)
         # A timeline is computed from the spec of the schedule, and may come from files, which have no Leases.
-        around = surroundings_of(binding.key, None, NO_LAPSE, siblings, now)
-        if (group := _group_of(body, forecast_inputs, around, period, now)) is not None:
+        related = related_objects_of(binding.key, None, NO_LAPSE, siblings, now)
+        if (group := _group_of(body, forecast_inputs, related, period, now)) is not None:
             groups.setdefault(group, []).append(_name(body))
     if not groups:
         return []
@@ -173,12 +173,12 @@ def _follows(body: Mapping[str, Any], schedule: Schedule) -> bool:
 
 
 def _group_of(
-    body: Mapping[str, Any], forecast_inputs: ForecastInputs, around: Surroundings, period: Period, now: datetime
+    body: Mapping[str, Any], forecast_inputs: ForecastInputs, related: RelatedObjects, period: Period, now: datetime
 ) -> _Group | None:
     """Return a machine's grouping key; None if it simply follows its schedule, and so needs no table of its own."""
     status = Status(body.get("status"))
     set_name = text_at(body, "metadata", "labels", names.LABEL_SET)
-    note = "; ".join(dict.fromkeys([*_problems(body, status, around, now), *_notes(forecast_inputs, status, now)]))
+    note = "; ".join(dict.fromkeys([*_problems(body, status, related, now), *_notes(forecast_inputs, status, now)]))
     if not (note or set_name or forecast_inputs.siblings) and value_at(body, "spec", "handback") is None:
         return None
     if problems := _invalid_timeouts(body):
@@ -204,13 +204,13 @@ def _invalid_timeouts(body: Mapping[str, Any]) -> list[str]:
     return []
 
 
-def _problems(body: Mapping[str, Any], status: Status, around: Surroundings, now: datetime) -> list[str]:
+def _problems(body: Mapping[str, Any], status: Status, related: RelatedObjects, now: datetime) -> list[str]:
     """Describe what is late, at risk, missed, not confirmed or blocked. The table would suggest that all is well."""
     head = unchecked_head(body)
     state = ServerState(MACHINES, status, read_inputs(head, body, status), health_of(status, head.generation))
     return [
         problem_line(problem)
-        for problem in state.at(now, around).health.problems
+        for problem in state.at(now, related).health.problems
         if problem.code in _CONTRADICT_FORECAST
     ]
 

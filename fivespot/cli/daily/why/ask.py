@@ -21,12 +21,12 @@ from fivespot.runtime.client.identity import identity
 from fivespot.runtime.clock import system_random
 from fivespot.views.explanation.explain import Explanation, explain
 from fivespot.views.explanation.for_owner import for_owner, is_denied
-from fivespot.views.explanation.judge import judge, with_surroundings
+from fivespot.views.explanation.judge import judge, with_related_objects
 from fivespot.views.explanation.live import SharedReads
 from fivespot.views.explanation.reported import ReportedExplanation, explain_reported
 from fivespot.views.explanation.schedule import ScheduleExplanation, explain_schedule
+from fivespot.views.related import LendingReader
 from fivespot.views.summaries import summarize, summarize_machine
-from fivespot.views.surroundings import LendingReader
 
 from .nearest_schedule import with_nearest_schedule
 
@@ -77,7 +77,7 @@ class WhyQuery:
             evaluated = await judge(session.snapshot, clock, obj.key, capi_version=self.capi_version, shared=shared)
             if user is None and (evaluated.snapshot.reclaim or evaluated.snapshot.own_pause):
                 user = await _user_name(session)
-            answer = explain(await with_surroundings(evaluated, obj, lendings), user or "")
+            answer = explain(await with_related_objects(evaluated, obj, lendings), user or "")
             answers.append((obj, await with_nearest_schedule(session, answer, obj)))
             if len(answers) % 100 == 0:
                 step(f"{len(answers)} of {len(machines)} machines")

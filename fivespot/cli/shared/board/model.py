@@ -12,6 +12,7 @@ from fivespot.lending.server_view import Servers, binding_of
 from fivespot.runtime import Change, ChangeType, Key, Resource
 from fivespot.views.leaders import NO_LAPSE
 from fivespot.views.plain_words import plain
+from fivespot.views.related import related_objects_of
 from fivespot.views.shown_problems import problem_word
 from fivespot.views.summaries import (
     ClusterMachineSummary,
@@ -22,7 +23,6 @@ from fivespot.views.summaries import (
     summarize_cluster_machine,
     summarize_schedule,
 )
-from fivespot.views.surroundings import surroundings_of
 from fivespot.views.wording import receipt_line
 
 
@@ -57,7 +57,7 @@ class Board:
 
         def timed(row: LendingSummary) -> LendingSummary:
             schedule = self.schedules.get(row.schedule)
-            return row.at(now, surroundings_of(row.key, schedule, self.leaders, self._servers, now))
+            return row.at(now, related_objects_of(row.key, schedule, self.leaders, self._servers, now))
 
         return sets_with_members([timed(row) for row in self.rows()])
 

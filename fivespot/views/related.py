@@ -1,6 +1,6 @@
 """Gathers what the health of a lending depends on beside its own object.
 
-Every view gets that from :func:`surroundings_of`. A view that watches keeps the arguments up to date itself, and a
+Every view gets that from :func:`related_objects_of`. A view that watches keeps the arguments up to date itself, and a
 command reads them through a :class:`LendingReader`.
 """
 
@@ -14,7 +14,7 @@ from fivespot.api import ConditionType
 from fivespot.lending.kinds import MACHINES, ScheduleId
 from fivespot.lending.server_view import Servers, binding_of
 from fivespot.runtime import ApiError, Key, Object
-from fivespot.views.blockers import Surroundings
+from fivespot.views.blockers import RelatedObjects
 from fivespot.views.leaders import Leaders
 from fivespot.views.provider_queue import ProviderQueue
 from fivespot.views.reader import ClusterReader, schedule_state
@@ -22,22 +22,22 @@ from fivespot.views.siblings import depends_on_siblings, sibling_handback
 from fivespot.views.summaries import LendingSummary, ScheduleSummary
 
 
-def surroundings_of(
+def related_objects_of(
     key: Key, schedule: ScheduleSummary | None, leaders: Leaders, servers: Servers, now: datetime
-) -> Surroundings:
+) -> RelatedObjects:
     """Return the surroundings of a machine, a set or a capacity. Of the last two, only the schedule counts.
 
     :param schedule: its own; None if that does not exist or may not be read.
     :param servers: has the machine and its siblings, or neither.
     """
-    around = Surroundings(leaders=leaders)
+    related = RelatedObjects(leaders=leaders)
     if schedule is not None:
         stale = schedule.staleness(now)
-        around = Surroundings(schedule.announced, stale, leaders, fault_below=schedule.fault_below)
+        related = RelatedObjects(schedule.announced, stale, leaders, fault_below=schedule.fault_below)
     if (binding := servers.get(key)) is None:
-        return around
+        return related
     server = servers.of(binding)
-    return around._replace(
+    return related._replace(
         duplicate=next((each.key.name for each in server.other_lenders() if each.schedule == binding.schedule), ""),
         shared=any(server.other_lenders()),
         handback=sibling_handback(binding, servers),
@@ -64,9 +64,9 @@ class LendingReader:
 
     async def complete(self, lending: LendingSummary) -> LendingSummary:
         """Return a lending with the health that it has in its surroundings."""
-        return lending.at(self._now, await self.around(lending))
+        return lending.at(self._now, await self.related(lending))
 
-    async def around(self, lending: LendingSummary) -> Surroundings:
+    async def related(self, lending: LendingSummary) -> RelatedObjects:
         if lending.schedule not in self._schedules:
             self._schedules[lending.schedule] = (
                 await schedule_state(self._reader, lending.schedule, self._now)
@@ -74,7 +74,7 @@ class LendingReader:
         if _may_depend_on_siblings(lending):
             await self._list(lending.key.namespace)
         schedule = self._schedules[lending.schedule]
-        return surroundings_of(lending.key, schedule, self._leaders, self._servers, self._now)
+        return related_objects_of(lending.key, schedule, self._leaders, self._servers, self._now)
 
     async def _list(self, namespace: str) -> None:
         if namespace not in self._namespaces:
