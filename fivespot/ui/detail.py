@@ -145,7 +145,7 @@ def _in_context(found: Evaluated, context: Context) -> Evaluated:
 
 def _brief(explanation: Explanation, short: Brief) -> dict[str, Any]:
     return {
-        "where": short.opening.where,
+        "where": short.headline_facts.where,
         "cause": short.cause,
         "toDo": short.to_do,
         "command": short.remedies[0].command if short.remedies else None,

@@ -48,7 +48,7 @@ def _own_events(brief: Brief, row: MachineRow, find: FindRow, now: datetime) -> 
     events = [each for each in brief.next if each.claim not in _PROMISES or each.at == start]
     if row.wanted and row.word == Word.RETURNING:
         events.append(Fact(Claim.REMARK, words="it is lent again for the present window as soon as it is back"))
-    is_told = any(each.at == start and each.claim in _TELLS_OF_START for each in (*brief.opening.place, *events))
+    is_told = any(each.at == start and each.claim in _TELLS_OF_START for each in (*brief.headline_facts.place, *events))
     if start is not None and not is_told:
         # A short reclaim can end before the drain does, and a new Machine waits for the old one to go.
         back = due_back(row, find, int(now.timestamp()))

@@ -116,7 +116,7 @@ class TruthDay:
         await asyncio.sleep(_SETTLING.total_seconds())
         answers = {host: await views.why(site.user, host) for host in await site.machine_names()}
         self.log += (answer.headline for answer in answers.values())
-        words = {host: answer.circumstances.word for host, answer in answers.items()}
+        words = {host: answer.headline_inputs.word for host, answer in answers.items()}
         return [
             *(statement for host, answer in answers.items() for statement in views.of_why(host, answer)),
             *([] if self.story.owner else await views.of_set(site.user, words)),

@@ -91,8 +91,8 @@ async def why(session, name):
 
 
 def of_why(host, answer):
-    short, facts = brief(answer), answer.circumstances
-    said = (*short.opening.place, *short.opening.cause, *short.remarks, *answer.next)
+    short, facts = brief(answer), answer.headline_inputs
+    said = (*short.headline_facts.place, *short.headline_facts.cause, *short.remarks, *answer.next)
     lines = len(click.unstyle(render(answer, width=200)).splitlines())
 
     def is_short(judge, _):

@@ -7,7 +7,7 @@ from typing import Final, NamedTuple
 from fivespot.api import ConditionType
 from fivespot.lending.problems import Code
 from fivespot.views.explanation.explain import Explanation
-from fivespot.views.explanation.opening import Opening
+from fivespot.views.explanation.headline import HeadlineFacts
 from fivespot.views.explanation.verdict import Remedy, Settled
 from fivespot.views.facts import Claim, Fact
 from fivespot.views.server import Word
@@ -26,7 +26,7 @@ class Brief(NamedTuple):
     :param remarks: what else has not been said by then.
     """
 
-    opening: Opening
+    headline_facts: HeadlineFacts
     remedies: tuple[Remedy, ...]
     needed: bool
     remarks: tuple[Fact, ...]
@@ -34,7 +34,7 @@ class Brief(NamedTuple):
 
     @property
     def cause(self) -> str:
-        return " ".join(sentence(fact.what) for fact in self.opening.cause)
+        return " ".join(sentence(fact.what) for fact in self.headline_facts.cause)
 
     @property
     def also(self) -> list[str]:
@@ -49,35 +49,35 @@ class Brief(NamedTuple):
 
 def brief(explanation: Explanation) -> Brief:
     """Return the opening sentences, what to do, and what else has not been said by then."""
-    opening = explanation.opening
+    headline_facts = explanation.headline_facts
     first = _first_remedy(explanation)
     further = (each for each in explanation.remedies if each.always_shown and each != first)
     remedies = () if first is None else (first, *further)
-    stated_times = {fact.at for fact in opening.place} - {None}
+    stated_times = {fact.at for fact in headline_facts.place} - {None}
     major = (each for each in explanation.next if not each.minor)
     coming = (each for each in major if each.claim in _NEWS_BEYOND_THEIR_TIME or each.at not in stated_times)
-    return Brief(opening, remedies, _needs_attention(explanation, first), _remarks(explanation), tuple(coming))
+    return Brief(headline_facts, remedies, _needs_attention(explanation, first), _remarks(explanation), tuple(coming))
 
 
 def _remarks(explanation: Explanation) -> tuple[Fact, ...]:
-    opening, health, facts = explanation.opening, explanation.health, explanation.circumstances
+    headline_facts, health, facts = explanation.headline_facts, explanation.health, explanation.headline_inputs
     remarks = []
     if health.back and health.vacated is not None:
         remarks.append(Fact(Claim.RECEIPT, health.vacated))
-    if facts.word == Word.RETURNING and opening.problem is None:
+    if facts.word == Word.RETURNING and headline_facts.problem is None:
         remarks.append(facts.progress)
-    remarks += opening.also
+    remarks += headline_facts.also
     remarks += (Fact(Claim.REMARK, words=each.message) for each in explanation.also if each.type in _REMARKS)
     if explanation.reported is not None and not explanation.reported.type:
         remarks.append(Fact(Claim.REMARK, words=explanation.reported.message))
-    return tuple(dict.fromkeys(each for each in remarks if each.what and each not in opening.cause))
+    return tuple(dict.fromkeys(each for each in remarks if each.what and each not in headline_facts.cause))
 
 
 def _needs_attention(explanation: Explanation, remedy: Remedy | None) -> bool:
     """Whether it would be wrong to say that there is nothing to do."""
     return bool(
-        explanation.opening.problem
-        or explanation.circumstances.state.blocker
+        explanation.headline_facts.problem
+        or explanation.headline_inputs.state.blocker
         or explanation.health.problem(Code.HELD)
         or explanation.settled is Settled.CANNOT_TELL
         or explanation.schedule_warnings
@@ -88,7 +88,7 @@ def _needs_attention(explanation: Explanation, remedy: Remedy | None) -> bool:
 
 def _first_remedy(explanation: Explanation) -> Remedy | None:
     """Return the remedy for the cause that the opening sentences name."""
-    problem, health, remedies = explanation.opening.problem, explanation.health, explanation.remedies
+    problem, health, remedies = explanation.headline_facts.problem, explanation.health, explanation.remedies
     if problem is None:
         # A join or a drain that takes its ordinary course needs no look.
         remedies = tuple(each for each in remedies if Code.LATE not in each.solves)

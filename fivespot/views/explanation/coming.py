@@ -19,7 +19,7 @@ from fivespot.lending.bookings import list_reclaims
 from fivespot.lending.controls import Want
 from fivespot.lending.deadline import DeadlineState
 from fivespot.views.blockers import Blocker
-from fivespot.views.explanation.circumstances import Circumstances
+from fivespot.views.explanation.headline_inputs import HeadlineInputs
 from fivespot.views.explanation.judge import Evaluated
 from fivespot.views.facts import Claim, Fact
 from fivespot.views.server import Word
@@ -33,7 +33,7 @@ _LIMITS: Final = (
 )
 
 
-def coming(evaluated: Evaluated, facts: Circumstances) -> list[Fact]:
+def coming(evaluated: Evaluated, facts: HeadlineInputs) -> list[Fact]:
     """Return the coming events, in their order. Of a blocked machine, only what people have asked for is certain."""
     snapshot = evaluated.snapshot
     events = []
@@ -56,7 +56,7 @@ def coming(evaluated: Evaluated, facts: Circumstances) -> list[Fact]:
     return sorted(events, key=lambda event: event.at or snapshot.now)
 
 
-def _grace_events(facts: Circumstances) -> Iterator[Fact]:
+def _grace_events(facts: HeadlineInputs) -> Iterator[Fact]:
     end = facts.state.status.next_cleanup
     if facts.state.status.message_reason == Reason.DELETION_RATE_LIMITED:
         yield Fact(Claim.RATE_LIMIT_ALLOWS, end)
@@ -79,7 +79,7 @@ def _timer_events(evaluated: Evaluated) -> Iterator[Fact]:
         yield Fact(Claim.REMARK, plan.wake, reset, minor=True)
 
 
-def _schedule_events(evaluated: Evaluated, facts: Circumstances) -> Iterator[Fact]:
+def _schedule_events(evaluated: Evaluated, facts: HeadlineInputs) -> Iterator[Fact]:
     snapshot, at = evaluated.snapshot, evaluated.announced
     resolution, name = snapshot.world.resolution, snapshot.spec.schedule.name
     if isinstance(resolution, Unresolved):
@@ -94,7 +94,7 @@ def _schedule_events(evaluated: Evaluated, facts: Circumstances) -> Iterator[Fac
         yield Fact(claim, at, name)
 
 
-def _effect_of_opening(evaluated: Evaluated, facts: Circumstances, at: datetime) -> Claim | None:
+def _effect_of_opening(evaluated: Evaluated, facts: HeadlineInputs, at: datetime) -> Claim | None:
     """Return what the next opening of its schedule does to a machine; None if nothing can be promised."""
     is_late = facts.word == Word.LATE
     if evaluated.forecast.kept_by_owner(at):
@@ -118,7 +118,7 @@ def _effect_of_opening(evaluated: Evaluated, facts: Circumstances, at: datetime)
     return Claim.OPENS_DURING_DRAIN if facts.ending is not None and at < facts.ending.back else Claim.OPENS_AND_LENDS
 
 
-def _closing(evaluated: Evaluated, facts: Circumstances, close: datetime) -> Fact:
+def _closing(evaluated: Evaluated, facts: HeadlineInputs, close: datetime) -> Fact:
     snapshot, name = evaluated.snapshot, evaluated.snapshot.spec.schedule.name
     ending, (grace, source) = facts.ending, grace_period(snapshot)
     if snapshot.spec.handback is not None or ending is None or ending.drain != close + grace:
@@ -130,14 +130,14 @@ def _closing(evaluated: Evaluated, facts: Circumstances, close: datetime) -> Fac
     )
 
 
-def _in_grace_at(facts: Circumstances, at: datetime) -> bool:
+def _in_grace_at(facts: HeadlineInputs, at: datetime) -> bool:
     """Whether a grace period is under way, and lasts until an instant."""
     return (
         not facts.state.stuck and facts.state.status.next_cleanup is not None and at <= facts.state.status.next_cleanup
     )
 
 
-def _deadline_events(evaluated: Evaluated, facts: Circumstances) -> Iterator[Fact]:
+def _deadline_events(evaluated: Evaluated, facts: HeadlineInputs) -> Iterator[Fact]:
     snapshot, ending = evaluated.snapshot, facts.ending
     if ending is None or facts.state.status.handback_deadline is None:
         return
@@ -192,7 +192,7 @@ def _terms(booking: Reclaim) -> str:
     return str(replace(booking, start=None)).removeprefix("reclaimed ")
 
 
-def _reclaim_events(evaluated: Evaluated, facts: Circumstances) -> Iterator[Fact]:
+def _reclaim_events(evaluated: Evaluated, facts: HeadlineInputs) -> Iterator[Fact]:
     snapshot = evaluated.snapshot
     if snapshot.reclaim is not None and snapshot.reclaim.until_opening:
         at = None if evaluated.plan.verdict.active else evaluated.announced

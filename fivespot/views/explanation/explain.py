@@ -23,11 +23,11 @@ from fivespot.lending.problems import WORKLOAD_CONDITIONS, Code
 from fivespot.lending.status import Status, mapping_at, read_instant
 from fivespot.runtime.objects import rfc3339
 from fivespot.views.blockers import NOTHING_KNOWN
-from fivespot.views.explanation.circumstances import Circumstances, circumstances
 from fivespot.views.explanation.coming import coming
+from fivespot.views.explanation.headline import HeadlineFacts, headline_facts, if_past
+from fivespot.views.explanation.headline_inputs import HeadlineInputs, headline_inputs
 from fivespot.views.explanation.judge import Evaluated
 from fivespot.views.explanation.live import Unread
-from fivespot.views.explanation.opening import Opening, if_past, opening
 from fivespot.views.explanation.remedies import remedies
 from fivespot.views.explanation.verdict import Remedy, Settled, followable
 from fivespot.views.facts import Fact
@@ -97,7 +97,7 @@ class Explanation:
     machine: str
     settled: Settled
     health: Health
-    circumstances: Circumstances
+    headline_inputs: HeadlineInputs
     up: bool | None
     decided_by: str
     because: str
@@ -124,17 +124,17 @@ class Explanation:
     schedule_warnings: tuple[Statement, ...] = ()
 
     @cached_property
-    def opening(self) -> Opening:
-        return opening(self.circumstances, self.health)
+    def headline_facts(self) -> HeadlineFacts:
+        return headline_facts(self.headline_inputs, self.health)
 
     @property
     def headline(self) -> str:
         """Where the server is, and why."""
-        return clean(str(self.opening), _TEXT)
+        return clean(str(self.headline_facts), _TEXT)
 
     def without_owner(self) -> Explanation:
         """Return a copy whose sentences name the machine without ``whose``."""
-        return replace(self, circumstances=replace(self.circumstances, name=self.machine)) if self.whose else self
+        return replace(self, headline_inputs=replace(self.headline_inputs, name=self.machine)) if self.whose else self
 
 
 def explain(evaluated: Evaluated, user: str = "") -> Explanation:
@@ -149,13 +149,13 @@ def explain(evaluated: Evaluated, user: str = "") -> Explanation:
     owned = whose(owners_of(mapping_at(evaluated.body, "spec")), state.address) if health.first_problem else ""
     late = _late_condition(evaluated, health)
     name = f"{snapshot.head.namespace}/{snapshot.head.name}"
-    facts = circumstances(evaluated, f"{name} ({owned})" if owned else name)
+    facts = headline_inputs(evaluated, f"{name} ({owned})" if owned else name)
     advice = followable(remedies(evaluated, user), snapshot.head)
     return Explanation(
         machine=name,
         settled=_settled(evaluated, health),
         health=health,
-        circumstances=facts,
+        headline_inputs=facts,
         up=None if not is_known and schedule.resolved is None else not evaluated.plan.want.down,
         decided_by=decision.reason,
         because=decision.message,

@@ -39,7 +39,7 @@ def ask_operator_to_end(reclaim: Reclaim, machine: Key) -> Remedy:
 
 
 def _owners_remedies(explanation: Explanation, machine: LendingSummary, user: Identity) -> Iterator[Remedy]:
-    if (problem := explanation.opening.problem or explanation.health.problem(Code.HELD)) is not None:
+    if (problem := explanation.headline_facts.problem or explanation.health.problem(Code.HELD)) is not None:
         advice = "tell the people who run the cluster, and ask them to run"
         yield Remedy("AskOperator", advice, f"fivespot why {machine.key}", solves=(problem.code,))
     usable = {"ExplainMachine", "ListBookings", "TakeBack", "LongerReclaim"}

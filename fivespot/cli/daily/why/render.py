@@ -118,7 +118,7 @@ def _cause(keys: CauseKeys, answer: Explanation) -> tuple[object, ...]:
     ends = (
         None
         if answer.health.first_problem
-        else tuple(fact.at for fact in answer.opening.place if fact.at and fact.at > answer.at)
+        else tuple(fact.at for fact in answer.headline_facts.place if fact.at and fact.at > answer.at)
     )
     return *_order(answer), answer.settled, ends, keys.of(answer.machine.partition("/")[2], said, answer.node)
 
@@ -189,7 +189,7 @@ def _hosts(cause: SharedCause, page: _Page) -> str:
 
 def _in_brief(e: Explanation, page: _Page) -> Iterator[str]:
     short = brief(e.without_owner())
-    yield from _headline(short.opening.where, e.settled, page, bold=True)
+    yield from _headline(short.headline_facts.where, e.settled, page, bold=True)
     yield from _prose(page, short.cause)
     yield from _list(page, "To do", [short.to_do] if short.to_do else [])
     for remedy in short.remedies[:1]:
@@ -213,7 +213,7 @@ def _in_detail(e: Explanation, page: _Page) -> list[str]:
     lines += _list(page, "Due now", e.due)
     lines += _wrapped(page, "Then" if e.due else "State", _state(e))
     lines += _list(page, "Conditions", [_said(said) for said in dict.fromkeys([e.late, *e.also]) if said])
-    if e.health.back and e.health.vacated is None and e.circumstances.state.status.created is not None:
+    if e.health.back and e.health.vacated is None and e.headline_inputs.state.status.created is not None:
         lines += _wrapped(page, "Receipt", "none, so nothing on the server confirms that it is free")
     if e.reported is not None:
         lines += _wrapped(page, "Reported", _reported(e.reported, e.at))

@@ -232,7 +232,7 @@ async def test_no_server_is_back_after_a_foreground_deletion_of_its_cluster(guar
         await night.until(5)
         assert night.host.node
         why = await night.why()
-        assert (why.needed, "back with its owner" in str(why.opening)) == (True, False)
+        assert (why.needed, "back with its owner" in str(why.headline_facts)) == (True, False)
         clean_up, let_go = (remedy.command for remedy in why.remedies)
         assert (clean_up, '"finalizers":null' in let_go) == (CLEAN_UP_COMMAND, True)
 
@@ -241,7 +241,7 @@ async def test_no_server_is_back_after_a_foreground_deletion_of_its_cluster(guar
         assert (night.rig.present(), night.vacated) == ([], ("Unknown", "NotCleanedUp"))
         assert night.returns == {"not confirmed": 1}
         why = await night.why()
-        assert "back with its owner" not in str(why.opening)
+        assert "back with its owner" not in str(why.headline_facts)
         *_, clean_up, confirm = (remedy.command for remedy in why.remedies)
         assert (clean_up, confirm.startswith("fivespot confirm")) == (CLEAN_UP_COMMAND, True)
 
@@ -253,4 +253,4 @@ async def test_a_server_is_back_after_an_ordinary_deletion_of_its_cluster(guard)
         await delete_cluster(night, Propagation.BACKGROUND)
         await night.until(21)
         assert not night.host.node
-        assert "back with its owner" in str((await night.why()).opening)
+        assert "back with its owner" in str((await night.why()).headline_facts)

@@ -19,7 +19,7 @@ from fivespot.lending.problems import Code, Problem
 from fivespot.lending.state import State
 from fivespot.lending.status import Status
 from fivespot.views.blockers import IDLE, NO_MANAGER, Blocker
-from fivespot.views.explanation.circumstances import Circumstances
+from fivespot.views.explanation.headline_inputs import HeadlineInputs
 from fivespot.views.facts import Claim, Fact, joined
 from fivespot.views.plain_words import plain
 from fivespot.views.server import ServerState, Word
@@ -42,7 +42,7 @@ _ONLY_TIMES: Final = (NODE_LOST, NOT_READY_IN_TIME)
 """The reasons of Late whose messages say no more than the first sentence does."""
 
 
-class Opening(NamedTuple):
+class HeadlineFacts(NamedTuple):
     """Where the server is, and why.
 
     :param place: the facts of the first sentence.
@@ -64,27 +64,27 @@ class Opening(NamedTuple):
         return " ".join([self.where, *(sentence(fact.what) for fact in (*self.cause, *self.also))])
 
 
-def opening(facts: Circumstances, health: Health) -> Opening:
+def headline_facts(facts: HeadlineInputs, health: Health) -> HeadlineFacts:
     """Say where the server is, and then what is wrong or else who decides."""
     place = facts.state.place
     problems = [(said, problem) for said, problem in _problems(facts, health, place) if said]
     further = tuple(fact for said, _ in problems for fact in said)
     if facts.unknown:
         cause = Fact(Claim.PROBLEM, words=f"its present state cannot be judged: {facts.unknown}")
-        return Opening(facts.name, (_last_reported(health, place),), (cause,), further)
+        return HeadlineFacts(facts.name, (_last_reported(health, place),), (cause,), further)
     where = tuple(_place(facts, health, place))
     decision = (facts.decision,) if facts.decision is not None else ()
     overruling = decision if facts.overruled else ()
     if not problems:
         problem = None if facts.state.on_short_notice else health.first_problem
         if (activity := _present_activity(facts, health, place)) is None:
-            return Opening(facts.name, where, decision, (), problem)
-        return Opening(facts.name, where, (activity,), () if facts.deleting else overruling, problem)
+            return HeadlineFacts(facts.name, where, decision, (), problem)
+        return HeadlineFacts(facts.name, where, (activity,), () if facts.deleting else overruling, problem)
     said, problem = problems[0]
     hold_is_harmless = health.problem(Code.HELD) and not health.late_back and not health.problem(Code.AT_RISK)
     hold = (_hold(facts, place),) if hold_is_harmless else ()
     occupied = (facts.occupied,) if facts.occupied is not None else ()
-    return Opening(facts.name, where, (*said, *occupied), (*further[len(said) :], *hold, *overruling), problem)
+    return HeadlineFacts(facts.name, where, (*said, *occupied), (*further[len(said) :], *hold, *overruling), problem)
 
 
 def _last_reported(health: Health, place: Word) -> Fact:
@@ -93,7 +93,7 @@ def _last_reported(health: Health, place: Word) -> Fact:
     return Fact(Claim.LAST_REPORTED, words=place)
 
 
-def _place(facts: Circumstances, health: Health, place: Word) -> Iterator[Fact]:
+def _place(facts: HeadlineInputs, health: Health, place: Word) -> Iterator[Fact]:
     is_last_report = facts.word == Word.WITHOUT_CLUSTER_API and (health.lent or place is Word.USED_BY_OTHER)
     has_receipt = health.back and health.vacated is not None
     if has_receipt and not health.late_back:
@@ -121,7 +121,7 @@ def _place(facts: Circumstances, health: Health, place: Word) -> Iterator[Fact]:
         yield Fact(Claim.NOT_CONFIRMED)
 
 
-def _silence(facts: Circumstances, health: Health, lasts: Claim, began: Claim) -> Fact:
+def _silence(facts: HeadlineInputs, health: Health, lasts: Claim, began: Claim) -> Fact:
     """Say that a silence lasts only while its end would be noticed, which takes a Node and a running kubelet."""
     since = facts.state.unreachable_since
     is_watched = health.guard is not None and health.guard.silent_since is not None and bool(facts.state.status.node)
@@ -130,7 +130,7 @@ def _silence(facts: Circumstances, health: Health, lasts: Claim, began: Claim) -
     return Fact(began, since)
 
 
-def _overdue(facts: Circumstances, health: Health) -> Fact:
+def _overdue(facts: HeadlineInputs, health: Health) -> Fact:
     late = health.problem(Code.LATE)
     assert late is not None
     due = next((at for at in (health.deadline.gone_by, late.since) if at is not None and at <= facts.now), facts.now)
@@ -148,7 +148,7 @@ def _overdue(facts: Circumstances, health: Health) -> Fact:
     return Fact(Claim.LATE_AND_LENT if surely_lent else unsure, due)
 
 
-def _back(facts: Circumstances, health: Health) -> Fact:
+def _back(facts: HeadlineInputs, health: Health) -> Fact:
     if facts.next_lending is not None and health.obstacle is None:
         return facts.next_lending
     if facts.state.status.created is None and health.vacated is None:
@@ -165,7 +165,7 @@ def _last_removal(status: Status) -> datetime | None:
     return next((period.gone for period in reversed(history.past()) if period.existed), None)
 
 
-def _lent(facts: Circumstances, health: Health) -> Iterator[Fact]:
+def _lent(facts: HeadlineInputs, health: Health) -> Iterator[Fact]:
     ending, deadline = facts.ending, facts.state.status.handback_deadline
     if health.problem(Code.AT_RISK):
         yield from (Fact(Claim.LENT), Fact(Claim.AT_RISK, deadline) if deadline else Fact(Claim.WILL_BE_LATE))
@@ -185,7 +185,7 @@ def _lent(facts: Circumstances, health: Health) -> Iterator[Fact]:
         yield from _returning(facts, health)
 
 
-def _returning(facts: Circumstances, health: Health) -> Iterator[Fact]:
+def _returning(facts: HeadlineInputs, health: Health) -> Iterator[Fact]:
     status, ending = facts.state.status, facts.ending
     failed = health.problem(Code.START_MISSED) or status.reason == Reason.MACHINE_CREATION_FAILED
     if failed and not status.node and not health.not_confirmed:
@@ -201,7 +201,7 @@ def _returning(facts: Circumstances, health: Health) -> Iterator[Fact]:
         yield Fact(Claim.UNWANTED_SINCE, since) if since else Fact(Claim.UNWANTED)
 
 
-def _joining(facts: Circumstances, health: Health) -> Fact:
+def _joining(facts: HeadlineInputs, health: Health) -> Fact:
     status, late = facts.state.status, health.problem(Code.LATE)
     since = if_past(status.start_requested, facts.now)
     was_ready = late is not None and late.reason == NODE_LOST
@@ -223,7 +223,7 @@ def if_past(instant: datetime | None, now: datetime) -> datetime | None:
     return instant if instant is not None and instant < now.replace(microsecond=0) else None
 
 
-def _present_activity(facts: Circumstances, health: Health, place: Word) -> Fact | None:
+def _present_activity(facts: HeadlineInputs, health: Health, place: Word) -> Fact | None:
     """Tell of a hold, a replacement, a hasty drain or a join that is under way; None if there is none."""
     if health.problem(Code.HELD):
         return _hold(facts, place)
@@ -234,13 +234,13 @@ def _present_activity(facts: Circumstances, health: Health, place: Word) -> Fact
     return facts.progress if place is Word.JOINING else None
 
 
-def _hold(facts: Circumstances, place: Word) -> Fact:
+def _hold(facts: HeadlineInputs, place: Word) -> Fact:
     if place is Word.RETURNING and not facts.running and not facts.state.status.paused_by_cluster_api:
         return Fact(Claim.REMARK, words=f"{facts.hold}, but its removal had already begun")
     return Fact(Claim.DELETION_HELD if facts.deleting else Claim.HELD, words=facts.hold)
 
 
-def _problems(facts: Circumstances, health: Health, place: Word) -> Iterator[tuple[tuple[Fact, ...], Problem]]:
+def _problems(facts: HeadlineInputs, health: Health, place: Word) -> Iterator[tuple[tuple[Fact, ...], Problem]]:
     """Yield the sentences for each problem that the first sentence does not settle: what blocks, then the worst."""
     problems = shown_problems(health)
     idle = health.problem(Code.OUT_OF_DATE)
@@ -272,7 +272,7 @@ def _what_the_guard_does(state: ServerState) -> tuple[Fact, ...]:
     return (Fact(Claim.GUARD_WAS_TO_STOP if state.guard_was_due else Claim.GUARD_STOPS, stop),)
 
 
-def _describe(facts: Circumstances, health: Health, problem: Problem, place: Word) -> Iterator[Fact]:
+def _describe(facts: HeadlineInputs, health: Health, problem: Problem, place: Word) -> Iterator[Fact]:
     """Describe a problem, unless another problem explains it."""
     if problem.code is Code.NOT_CONFIRMED and place is not Word.NOT_CONFIRMED:
         yield Fact(Claim.PROBLEM, words="an earlier hand-back is not confirmed")
@@ -297,14 +297,14 @@ def _introduced(problem: Problem) -> Fact:
     return Fact(Claim.BLOCKED if problem.code is Code.BLOCKED else Claim.PROBLEM, words=introduction + problem.message)
 
 
-def _delaying_hold(facts: Circumstances, health: Health) -> Iterator[Fact]:
+def _delaying_hold(facts: HeadlineInputs, health: Health) -> Iterator[Fact]:
     """Name the hold that makes it late. A pause of Cluster API cannot call the guard off."""
     yield Fact(Claim.HOLD_DELAYS, words=facts.hold)
     if facts.state.blocker is None:
         yield from _what_the_guard_does(facts.state)
 
 
-def _cause_of_lateness(facts: Circumstances, health: Health, late: Problem) -> Iterator[Fact]:
+def _cause_of_lateness(facts: HeadlineInputs, health: Health, late: Problem) -> Iterator[Fact]:
     other_causes = (Code.FAILED, Code.OUT_OF_DATE, Code.UNREADABLE, Code.BLOCKED)
     told_elsewhere = facts.state.blocker is Blocker.MANAGER or any(map(health.problem, other_causes))
     if (stalled := health.problem(Code.FAILED)) is not None and stalled.reason == Reason.PROVISIONING_STALLED:

@@ -24,7 +24,7 @@ _MAX_TEXT_BYTES: Final = 1024
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Circumstances:
+class HeadlineInputs:
     """What the sentences need beside the machine's health.
 
     :param word: the state under which all views count it.
@@ -57,13 +57,13 @@ class Circumstances:
     deleting: bool
 
 
-def circumstances(evaluated: Evaluated, name: str) -> Circumstances:
+def headline_inputs(evaluated: Evaluated, name: str) -> HeadlineInputs:
     """Gather the inputs of the opening sentences."""
     snapshot, state = evaluated.snapshot, evaluated.state
     machine, hold, close = snapshot.machine, snapshot.own_pause, evaluated.announced
     hold_end = hold.until if hold is not None else None
     next_lending = _next_lending(evaluated) if state.blocker is None else None
-    return Circumstances(
+    return HeadlineInputs(
         name=name,
         now=snapshot.now,
         state=state,
