@@ -96,15 +96,15 @@ class MachineForecast:
 
 
 def forecast_machine(
-    forecast_inputs: ForecastInputs, windows: Sequence[Window], period: Period, *, now: datetime | None = None
+    inputs: ForecastInputs, windows: Sequence[Window], period: Period, *, now: datetime | None = None
 ) -> MachineForecast:
     """Return the lendings that are under way or begin in a period.
 
     :param windows: those of its schedule, in order. The last one may close after the period.
     :param now: when the ScheduledMachine was read, if that was not at the start of the period.
     """
-    controls = _ComingControls(forecast_inputs, windows, period, max(period.start, now or period.start))
-    machine = _SimulatedMachine(forecast_inputs, period)
+    controls = _ComingControls(inputs, windows, period, max(period.start, now or period.start))
+    machine = _SimulatedMachine(inputs, period)
     decisions = []
     for at, next_change in pairwise([*controls.changes(), FOREVER]):
         moment = controls.at(at)
@@ -122,9 +122,9 @@ def announced_windows(now: datetime, next_change: datetime | None, *, active: bo
     return [] if next_change is None else [Window(next_change)]
 
 
-def decision_at(forecast_inputs: ForecastInputs, at: datetime) -> ControlDecision:
+def decision_at(inputs: ForecastInputs, at: datetime) -> ControlDecision:
     """Decide whether the Machine should exist at an instant, if the schedule is active then."""
-    return _ComingControls(forecast_inputs, [Window(at)], Period(at, at), at).at(at).decision
+    return _ComingControls(inputs, [Window(at)], Period(at, at), at).at(at).decision
 
 
 def usual_shutdown(terms: DeadlineTerms, close: datetime) -> Shutdown:
@@ -151,34 +151,30 @@ class _Moment(NamedTuple):
 class _ComingControls:
     """The state of the controls at any instant of a period."""
 
-    def __init__(
-        self, forecast_inputs: ForecastInputs, windows: Sequence[Window], period: Period, now: datetime
-    ) -> None:
-        if forecast_inputs.own.stopped_on_host_until is not None:
+    def __init__(self, inputs: ForecastInputs, windows: Sequence[Window], period: Period, now: datetime) -> None:
+        if inputs.own.stopped_on_host_until is not None:
             # A stop on the host ends with the present window. A previewed override moves that end from the stored one.
             present = [window.close or FOREVER for window in windows if window.opens <= now < (window.close or FOREVER)]
-            if present and now < forecast_inputs.own.stopped_on_host_until:
-                forecast_inputs = replace(
-                    forecast_inputs, own=replace(forecast_inputs.own, stopped_on_host_until=present[0])
-                )
-        self._situation = forecast_inputs
+            if present and now < inputs.own.stopped_on_host_until:
+                inputs = replace(inputs, own=replace(inputs.own, stopped_on_host_until=present[0]))
+        self._inputs = inputs
         self._windows = windows
         self._period = period
         self._openings = [window.opens for window in windows]
-        self._all_controls = (forecast_inputs.own, *forecast_inputs.siblings)
+        self._all_controls = (inputs.own, *inputs.siblings)
         self._bookings = [reclaim for controls in self._all_controls for reclaim in controls.reclaims if reclaim.start]
 
         # An emergency reclaim may last until the next opening. The controller then ends it by editing the annotation.
         self._next_opening = next((opens for opens in self._openings if opens > now), FOREVER)
-        lasting = tuple(reclaim for reclaim in forecast_inputs.own.reclaims if not reclaim.until_opening)
-        self._own_after_opening = replace(forecast_inputs.own, reclaims=lasting)
+        lasting = tuple(reclaim for reclaim in inputs.own.reclaims if not reclaim.until_opening)
+        self._own_after_opening = replace(inputs.own, reclaims=lasting)
 
     def changes(self) -> list[datetime]:
         """Return the start of the period, and each later instant at which the decision can change."""
-        terms = self._situation.terms
+        terms = self._inputs.terms
         closes = [window.close for window in self._windows if window.close is not None]
-        if self._situation.early_drain is not None:
-            closes.append(self._situation.early_drain.close)
+        if self._inputs.early_drain is not None:
+            closes.append(self._inputs.early_drain.close)
 
         instants = {*self._openings, *closes, *map(terms.unwanted_for_close, closes)}
         instants.update(at for controls in self._all_controls for at in controls.changes())
@@ -188,10 +184,10 @@ class _ComingControls:
         return [start, *sorted(at for at in instants if start < at <= known_until and at < FOREVER)]
 
     def at(self, at: datetime) -> _Moment:
-        forecast_inputs = self._situation
-        terms = forecast_inputs.terms
+        inputs = self._inputs
+        terms = inputs.terms
         active, close = self._schedule_at(at)
-        early = forecast_inputs.early_drain
+        early = inputs.early_drain
         if early is not None and terms.unwanted_for_close(early.close) <= at < early.close:
             close = early.close
 
@@ -199,7 +195,7 @@ class _ComingControls:
         booked_from = None if booking is None else booking.start
         decision = evaluate_controls(
             at,
-            forecast_inputs.own if at < self._next_opening else self._own_after_opening,
+            inputs.own if at < self._next_opening else self._own_after_opening,
             self._external_controls_at(at),
             active=active,
             handing_back=active and close is not None and terms.unwanted_for_close(close) <= at,
@@ -211,15 +207,15 @@ class _ComingControls:
         """Return whether the schedule is active, and the announced end of its window or the end of the last."""
         opened = bisect_right(self._openings, at)
         if not opened:
-            return False, self._situation.last_close or self._period.start
+            return False, self._inputs.last_close or self._period.start
         window = self._windows[opened - 1]
         if window.close is not None and window.close <= at:
             return False, window.close
         return True, window.close if window.announced else None
 
     def _external_controls_at(self, at: datetime) -> ExternalControls:
-        external = self._situation.external
-        decisions = (evaluate_controls(at, sibling) for sibling in self._situation.siblings)
+        external = self._inputs.external
+        decisions = (evaluate_controls(at, sibling) for sibling in self._inputs.siblings)
         if blocks := [decision for decision in decisions if decision.cause.blocks_server]:
             return replace(external, taken_back=True, taken_back_at_once=not all(each.grace for each in blocks))
         return external
@@ -228,17 +224,17 @@ class _ComingControls:
 class _SimulatedMachine:
     """Creates and deletes an imagined Machine as the decisions demand, and notes each lending."""
 
-    def __init__(self, forecast_inputs: ForecastInputs, period: Period) -> None:
-        self._terms = forecast_inputs.terms
-        self._paused = forecast_inputs.external.paused
+    def __init__(self, inputs: ForecastInputs, period: Period) -> None:
+        self._terms = inputs.terms
+        self._paused = inputs.external.paused
         self._period = period
-        self._running = forecast_inputs.running
+        self._running = inputs.running
         self._created: datetime | None = None
-        self._unwanted_since = forecast_inputs.unwanted_since
-        self._reported_grace_end = forecast_inputs.grace_end
+        self._unwanted_since = inputs.unwanted_since
+        self._reported_grace_end = inputs.grace_end
         self._ended: list[Lending] = []
 
-        early = forecast_inputs.early_drain
+        early = inputs.early_drain
         if early is not None:
             usual = usual_shutdown(self._terms, early.close)
             if usual.gone is not None and usual.unwanted <= period.start < early.close:

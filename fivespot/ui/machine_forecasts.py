@@ -1,6 +1,6 @@
 """Computes the web UI's machine forecasts, and publishes them to the feed of rows that browsers stream.
 
-Machines on one schedule share one forecast if their inputs (``ForecastInputs``) are equal. A binding says which server a
+Machines on one schedule share one forecast if their inputs are equal. A binding says which server a
 ScheduledMachine refers to, and siblings are ScheduledMachines that refer to the same server. A machine's row is also
 updated when its siblings change.
 """
@@ -133,7 +133,7 @@ class MachineForecasts:
         return False
 
     def _lenders(self, row_id: str, forecast_inputs: ForecastInputs) -> Iterator[_Inputs]:
-        """Yield the inputs of a machine and its siblings, as they would be if the machine had another situation."""
+        """Yield the inputs of a machine and its siblings, as they would be if the machine had other inputs."""
         yield self._group_of[row_id].inputs._replace(forecast_inputs=forecast_inputs)
         for sibling in self.siblings_of(row_id):
             inputs = self._group_of[sibling].inputs

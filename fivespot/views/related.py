@@ -25,7 +25,7 @@ from fivespot.views.summaries import LendingSummary, ScheduleSummary
 def related_objects_of(
     key: Key, schedule: ScheduleSummary | None, leaders: Leaders, servers: Servers, now: datetime
 ) -> RelatedObjects:
-    """Return the surroundings of a machine, a set or a capacity. Of the last two, only the schedule counts.
+    """Return what other objects tell of a lending. Of a set or a capacity, only the schedule counts.
 
     :param schedule: its own; None if that does not exist or may not be read.
     :param servers: has the machine and its siblings, or neither.
@@ -45,7 +45,7 @@ def related_objects_of(
 
 
 class LendingReader:
-    """Reads the surroundings of lendings at one instant.
+    """Reads the related objects of lendings at one instant.
 
     Each schedule is read once. A namespace is listed at most once, and only for a machine that lacks its server.
 
@@ -63,7 +63,7 @@ class LendingReader:
         self._add(listed)
 
     async def complete(self, lending: LendingSummary) -> LendingSummary:
-        """Return a lending with the health that it has in its surroundings."""
+        """Return a lending with the health that it has by its related objects too."""
         return lending.at(self._now, await self.related(lending))
 
     async def related(self, lending: LendingSummary) -> RelatedObjects:

@@ -122,7 +122,7 @@ def test_a_machine_from_down_over_up_to_the_end_of_its_grace(rig: Rig, why: Why)
     rig.wait_phase("Active", "MachineCreated")
     found = why()
     agrees(rig, found)
-    assert found.opening.place[0].claim is Claim.JOINING
+    assert found.headline_facts.place[0].claim is Claim.JOINING
     assert f"kubectl -n {rig.namespace} describe machines.cluster.x-k8s.io web" in commands(found)
 
     rig.node_ready()
@@ -286,7 +286,7 @@ def test_a_deletion_tells_what_it_waits_for(rig: Rig, why: Why) -> None:
     rig.delete()
     rig.wait_phase("ShuttingDown", "NodeDraining")
     found = why()
-    assert found.opening.where.startswith(f"{rig.namespace}/web is on its way back")
+    assert found.headline_facts.where.startswith(f"{rig.namespace}/web is on its way back")
     assert brief(found).cause == "Its ScheduledMachine is being deleted."
     assert (found.decided_by, decider(found)) == ("Deletion", "deletion of the ScheduledMachine")
     assert found.settled is Settled.NOT_AS_WANTED

@@ -41,7 +41,9 @@ async def advice_on(site, host):
         and not takes_back(site, short.remedies)
     ):
         short = brief(await why(site.operator, host))
-    assert short.remedies or not short.needed, f"{host} needs attention, and there is nothing to do: {short.opening}"
+    assert short.remedies or not short.needed, (
+        f"{host} needs attention, and there is nothing to do: {short.headline_facts}"
+    )
     return short.remedies if short.needed else ()
 
 

@@ -83,7 +83,7 @@ def _take_back(evaluated: Evaluated, state: ServerState) -> Iterator[Remedy]:
     status, health, blocker, want = state.status, state.health, state.blocker, evaluated.plan.want
     is_unreachable = state.place is Word.UNREACHABLE
     is_asked_back = want.down and status.has_machine and not health.back
-    # The guard of an unreachable server keeps the deadline that it has heard, but knows of no order since.
+    # The guard of an unreachable server keeps the deadline that it has heard, but knows of no change since.
     is_cut_off = (status.node and health.problem(Code.BLOCKED)) or (is_unreachable and not want.by_schedule)
     no_drain_begins = blocker in (Blocker.MANAGER, Blocker.CLUSTER_API, Blocker.API_SERVER)
     stays_lent = no_drain_begins or (blocker is Blocker.SERVER and is_cut_off)

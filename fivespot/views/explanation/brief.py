@@ -48,7 +48,7 @@ class Brief(NamedTuple):
 
 
 def brief(explanation: Explanation) -> Brief:
-    """Return the opening sentences, what to do, and what else has not been said by then."""
+    """Return the headline, what to do, and what else has not been said by then."""
     headline_facts = explanation.headline_facts
     first = _first_remedy(explanation)
     further = (each for each in explanation.remedies if each.always_shown and each != first)
@@ -87,7 +87,7 @@ def _needs_attention(explanation: Explanation, remedy: Remedy | None) -> bool:
 
 
 def _first_remedy(explanation: Explanation) -> Remedy | None:
-    """Return the remedy for the cause that the opening sentences name."""
+    """Return the remedy for the cause that the headline names."""
     problem, health, remedies = explanation.headline_facts.problem, explanation.health, explanation.remedies
     if problem is None:
         # A join or a drain that takes its ordinary course needs no look.

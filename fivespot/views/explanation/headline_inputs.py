@@ -58,7 +58,7 @@ class HeadlineInputs:
 
 
 def headline_inputs(evaluated: Evaluated, name: str) -> HeadlineInputs:
-    """Gather the inputs of the opening sentences."""
+    """Gather the inputs of the headline."""
     snapshot, state = evaluated.snapshot, evaluated.state
     machine, hold, close = snapshot.machine, snapshot.own_pause, evaluated.announced
     hold_end = hold.until if hold is not None else None

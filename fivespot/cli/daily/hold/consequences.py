@@ -134,12 +134,12 @@ class _Preview:
         if (
             booking is None
             and explanation.reason == Reason.GRACE_PERIOD_ACTIVE
-            and not explanation.circumstances.state.stuck
+            and not explanation.headline_inputs.state.stuck
         ):
             # The end of the grace period is among the events.
             place = ()
         if booking is not None:
-            events = _of_booking(evaluated, booking, stuck=explanation.circumstances.state.stuck)
+            events = _of_booking(evaluated, booking, stuck=explanation.headline_inputs.state.stuck)
         elif (successor := evaluated.reported.kept_for) and not unexpired_reclaims(
             obj.head.annotations, explanation.at
         ):
@@ -212,7 +212,7 @@ def _of_booking(evaluated: Evaluated, booking: Reclaim, *, stuck: bool) -> tuple
 
 def _blocked(explanation: Explanation, booking: Reclaim | None) -> str:
     """Say what keeps the change from having its effect, and what to do; "" if nothing does."""
-    facts = explanation.circumstances
+    facts = explanation.headline_inputs
     if not facts.state.stuck and facts.word != Word.NOT_CONFIRMED:
         return ""
     said = [fact.what for fact in explanation.opening.cause]

@@ -42,7 +42,7 @@ _CONTRADICT_FORECAST: Final = (*RETURN_CODES, Code.START_MISSED, Code.OUT_OF_DAT
 class _Group(NamedTuple):
     """The key by which machines are grouped into one timeline.
 
-    :param situation: their settings and state, from which the forecast is computed.
+    :param forecast_inputs: their settings and state, from which the forecast is computed.
     :param note: what keeps them from following their schedule.
     :param skipped: no Machine was created in the current window, and the deadline is now too near for one.
     """

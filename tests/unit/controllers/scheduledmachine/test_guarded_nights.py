@@ -9,7 +9,7 @@ import pytest
 from fivespot.api import names
 from fivespot.contract.reclaim import Emergency
 from fivespot.forecast.forecast import Period
-from fivespot.forecast.inputs import situation_of
+from fivespot.forecast.inputs import forecast_inputs_of
 from fivespot.forecast.lending import Window, forecast_machine
 from fivespot.history.record import read_history
 from fivespot.lending.bookings import new_reclaim
@@ -557,7 +557,7 @@ async def test_a_take_back_lasts_until_the_next_window_as_forecast(held):
         assert not night.rig.present()
         assert night.status.decided_by == "StoppedOnHost"
         windows = [Window(at(1), at(29)), Window(at(30), at(50))]
-        forecast = forecast_machine(situation_of(night.rig.get(), at(3.2)), windows, Period(at(3.2), at(60)))
+        forecast = forecast_machine(forecast_inputs_of(night.rig.get(), at(3.2)), windows, Period(at(3.2), at(60)))
         assert [lending.start for lending in forecast.lendings] == [at(30)]
 
         creations = night.rig.watch("create", "machines")
