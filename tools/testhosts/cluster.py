@@ -171,12 +171,7 @@ class HostCluster:
 
     def scheduled_machine(self, host: Host, schedule: Json, **spec: Any) -> Json:
         """Return a ScheduledMachine of a host's name that lends it, with ``spec`` added."""
-        infrastructure = {
-            "address": LOOPBACK,
-            "port": host.ssh_port,
-            "sshKeyRef": {"name": _KEY},
-            "cleanUpCommands": host.distribution.clean_up_commands,
-        }
+        infrastructure = {"address": LOOPBACK, "port": host.ssh_port, "sshKeyRef": {"name": _KEY}}
         if host.distribution is Distribution.K0S:
             bootstrap: Json = {"kind": k0s.WORKER_CONFIGS.kind, "spec": {}}
         else:

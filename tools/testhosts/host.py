@@ -41,13 +41,6 @@ class Distribution(StrEnum):
     KUBEADM = "kubeadm"
     K0S = "k0s"
 
-    @property
-    def clean_up_commands(self) -> list[str]:
-        """What a provider runs to take a host out of its cluster."""
-        if self is Distribution.K0S:
-            return ["systemctl stop k0sworker || true", "k0s reset"]
-        return ["kubeadm reset --force"]
-
 
 class Host:
     """One host, as a context manager. When its first processes end, the kernel removes all the rest.

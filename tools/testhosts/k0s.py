@@ -8,6 +8,7 @@ from __future__ import annotations
 import base64
 import contextlib
 import hashlib
+from collections.abc import Sequence
 from typing import Annotated, Any
 
 import yaml
@@ -30,6 +31,7 @@ WORKER_CONFIGS = Resource("bootstrap.cluster.x-k8s.io", "v1beta2", "k0sworkercon
 _SECRETS = Resource("", "v1", "secrets", "Secret")
 _CONFIG_MAPS = Resource("", "v1", "configmaps", "ConfigMap")
 _JOIN_FILE = "/etc/k0s.token"
+_KUBELET_ARGUMENTS = "--kubelet-extra-args"
 
 
 class File(BaseModel):
@@ -63,7 +65,7 @@ def cloud_config(spec: K0sWorkerConfigSpec, *, node: str, kubeconfig: str, kubel
         File(path="/etc/k0s/kubelet.yaml", content=kubelet_config),
         *spec.files,
     ]
-    arguments = [f"--token-file={_JOIN_FILE}", *spec.args, f"--kubelet-extra-args=--hostname-override={node}"]
+    arguments = [f"--token-file={_JOIN_FILE}", *_worker_arguments(spec.args, node)]
     commands = [
         *spec.pre_k0s_commands,
         f"/usr/local/bin/k0s install worker {' '.join(arguments)}",
@@ -71,6 +73,18 @@ def cloud_config(spec: K0sWorkerConfigSpec, *, node: str, kubeconfig: str, kubel
         *spec.post_k0s_commands,
     ]
     return yaml.safe_dump({"write_files": [file.model_dump() for file in files], "runcmd": commands})
+
+
+def _worker_arguments(given: Sequence[str], node: str) -> list[str]:
+    """k0s keeps only the last ``--kubelet-extra-args``, so those of the spec are merged with the Node's name."""
+    own, of_kubelet = [], [f"--hostname-override={node}"]
+    for argument in given:
+        flag, _, value = argument.partition("=")
+        if flag == _KUBELET_ARGUMENTS:
+            of_kubelet.append(value.strip("\"'"))
+        else:
+            own.append(argument)
+    return [*own, f'{_KUBELET_ARGUMENTS}="{" ".join(of_kubelet)}"']
 
 
 class WorkerConfigReconciler:

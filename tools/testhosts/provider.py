@@ -4,9 +4,12 @@ It has the kinds and the habits of k0smotron, so that the manual's manifests run
 
 - It adds its finalizer at once. Without an owning Machine, bootstrap data or ``sshKeyRef`` it does nothing, not even
   during deletion, so the finalizer stays.
+- It does nothing while the Cluster is paused, or its infrastructure is not ready.
+- It has five workers and no time limit, so five hosts that hang stop all others.
 - It writes a file's content as it is, whatever its ``encoding`` says.
 - Of a failed command it reports the exit status, logs standard output, and discards standard error.
-- It cleans up a host that is not of k0s only if it is told how. A clean-up that fails is only logged.
+- It cleans up a host that is not of k0s only if it is told how. An empty list turns the clean-up of k0s off too.
+- A clean-up that fails is only logged. One that has reached its host runs again after the finalizer is gone.
 - It gives the Node its provider ID after the join; see ``provider_id.py``.
 
 It differs in logging in as root.
@@ -18,9 +21,10 @@ import argparse
 import asyncio
 import base64
 import logging
+import math
 import shlex
 import tempfile
-from collections.abc import Awaitable, Callable, Iterable, Sequence
+from collections.abc import Awaitable, Callable, Iterable, Mapping, Sequence
 from functools import partial
 from pathlib import Path, PurePosixPath
 from typing import Annotated, Any, Literal
@@ -40,6 +44,7 @@ from fivespot.runtime import (
     Resource,
     Result,
     ensure_finalizer,
+    find_condition,
     merge_patch,
     remove_finalizer,
     run,
@@ -47,7 +52,6 @@ from fivespot.runtime import (
 from fivespot.runtime.crd import CrdVersion, crd, preserve_unknown_fields
 
 from . import k0s, provider_id
-from .host import Distribution
 from .provider_id import MACHINES
 from .ssh import ssh_command
 
@@ -55,9 +59,12 @@ REMOTE_MACHINES = Resource("infrastructure.cluster.x-k8s.io", "v1beta2", "remote
 REMOTE_CLUSTERS = Resource(REMOTE_MACHINES.group, "v1beta2", "remoteclusters", "RemoteCluster")
 FINALIZER = f"{REMOTE_MACHINES.qualified}/clean-up"
 
+_CLUSTERS = Resource(MACHINES.group, MACHINES.version, "clusters", "Cluster")
 _SECRETS = Resource("", "v1", "secrets", "Secret")
 _PROVISIONED = {"initialization": {"provisioned": True}}
 _SSH_FAILED = 255
+_WORKERS = 5
+_K0S_CLEAN_UP = ("systemctl stop k0sworker", "k0s reset")
 _log = logging.getLogger("remotemachine")
 
 
@@ -97,6 +104,10 @@ class RemoteCluster(BaseModel):
 
 class ScriptFailed(RuntimeError):
     """The host could not be reached, or a command on it failed."""
+
+
+class Unreachable(ScriptFailed):
+    """The host could not be reached."""
 
 
 RunScript = Callable[[RemoteMachineSpec, str, str], Awaitable[str]]
@@ -158,7 +169,7 @@ async def over_ssh(programs: Path, spec: RemoteMachineSpec, key: str, script: st
             if process.returncode is None:
                 process.kill()
     if process.returncode == _SSH_FAILED:
-        raise ScriptFailed(f"failed to connect to host: {errors.decode(errors='replace')[-200:]}")
+        raise Unreachable(f"failed to connect to host: {errors.decode(errors='replace')[-200:]}")
     if process.returncode:
         _log.warning("a command failed, with this output: %s", output.decode(errors="replace")[-2000:])
         raise ScriptFailed(f"failed to run command: Process exited with status {process.returncode}")
@@ -172,22 +183,31 @@ class RemoteMachineReconciler:
         self._client, self._run = context.client, run_script
         self.objects = context.cache.informer(REMOTE_MACHINES)
         self.machines = context.cache.informer(MACHINES)
+        self.clusters = context.cache.informer(_CLUSTERS)
+        self._open_clusters: set[Key] = set()
+        self._second_clean_ups: dict[Key, Callable[[], Awaitable[bool]]] = {}
 
     async def reconcile(self, key: Key) -> Result:
+        # k0smotron's cache often still has the finalizer in the run that its removal causes.
+        if second_clean_up := self._second_clean_ups.pop(key, None):
+            await second_clean_up()
         obj = self.objects.get(key)
         if obj is None:
             return DONE
         obj = await ensure_finalizer(self._client, REMOTE_MACHINES, obj, FINALIZER)
-        found, bootstrap = obj.read(RemoteMachine), self._bootstrap_of_machine(obj)
+        machine = self._machine_of(obj)
+        if machine is None or not _is_open(self._cluster_of(machine)):
+            return DONE
+        found, bootstrap = obj.read(RemoteMachine), machine.decode()["spec"]["bootstrap"]
         if "dataSecretName" not in bootstrap or found.spec.ssh_key_ref is None:
             return DONE
         run_script = partial(self._run, found.spec, await self._value(Key(key.namespace, found.spec.ssh_key_ref.name)))
         if obj.head.deleting:
-            is_k0s = bootstrap.get("configRef", {}).get("kind") == k0s.WORKER_CONFIGS.kind
-            await _clean_up(
-                run_script, found.spec.clean_up_commands or (Distribution.K0S.clean_up_commands if is_k0s else ())
-            )
+            clean_up = partial(_clean_up, run_script, _clean_up_commands(found.spec, bootstrap))
+            has_reached_host = await clean_up()
             await remove_finalizer(self._client, REMOTE_MACHINES, obj, FINALIZER)
+            if has_reached_host:
+                self._second_clean_ups[key] = clean_up
         elif found.spec.provider_id is None:
             await self._join(obj, run_script, await self._value(Key(key.namespace, bootstrap["dataSecretName"])))
         elif found.status != _PROVISIONED:
@@ -206,22 +226,48 @@ class RemoteMachineReconciler:
         patch = merge_patch({"spec": {"providerID": f"remote-machine://{spec.address}:{spec.port}"}})
         await self._client.patch(REMOTE_MACHINES, obj.key, patch)
 
-    def _bootstrap_of_machine(self, obj: Object) -> dict[str, Any]:
+    def objects_of_opened_cluster(self, change: Change) -> Iterable[Key]:
+        """Any other change of a Cluster would repeat the joins that have failed, without their back-off."""
+        was_open = change.key in self._open_clusters
+        if not _is_open(self.clusters.get(change.key)):
+            self._open_clusters.discard(change.key)
+            return []
+        self._open_clusters.add(change.key)
+        return [] if was_open else [obj.key for obj in self.objects.list() if obj.key.namespace == change.key.namespace]
+
+    def _machine_of(self, obj: Object) -> Object | None:
         owner = next((owner for owner in obj.head.owners if owner.kind == MACHINES.kind), None)
-        machine = self.machines.get(Key(obj.key.namespace, owner.name)) if owner else None
-        return dict(machine.decode()["spec"]["bootstrap"]) if machine else {}
+        return self.machines.get(Key(obj.key.namespace, owner.name)) if owner else None
+
+    def _cluster_of(self, machine: Object) -> Object | None:
+        return self.clusters.get(Key(machine.key.namespace, machine.decode()["spec"]["clusterName"]))
 
     async def _value(self, secret: Key) -> str:
         return base64.b64decode((await self._client.get(_SECRETS, secret)).decode()["data"]["value"]).decode()
 
 
-async def _clean_up(run_script: Callable[[str], Awaitable[str]], commands: Sequence[str]) -> None:
-    """Run each command, whether or not the one before it has failed."""
+def _is_open(cluster: Object | None) -> bool:
+    """Whether a Cluster exists, is not paused, and has its infrastructure."""
+    body = cluster.decode() if cluster else {}
+    ready = find_condition(body.get("status", {}).get("conditions"), "InfrastructureReady") or {}
+    return ready.get("status") == "True" and not body["spec"].get("paused")
+
+
+def _clean_up_commands(spec: RemoteMachineSpec, bootstrap: Mapping[str, Any]) -> Sequence[str]:
+    if spec.clean_up_commands is not None:
+        return spec.clean_up_commands
+    return _K0S_CLEAN_UP if bootstrap.get("configRef", {}).get("kind") == k0s.WORKER_CONFIGS.kind else ()
+
+
+async def _clean_up(run_script: Callable[[str], Awaitable[str]], commands: Sequence[str]) -> bool:
+    """Run each command, whether or not the one before it has failed. Return False if the host was not reached."""
     try:
         if commands:
             await run_script("\n".join(["set +e", *(f"sh -c {shlex.quote(each)} </dev/null" for each in commands)]))
     except ScriptFailed as error:
         _log.warning("a clean-up failed: %s", error)
+        return not isinstance(error, Unreachable)
+    return True
 
 
 class RemoteClusterReconciler:
@@ -252,10 +298,10 @@ def _infrastructure_of(change: Change) -> Iterable[Key]:
 def build(run_script: RunScript, context: ManagerContext) -> Controller:
     """Build the controller."""
     reconciler = RemoteMachineReconciler(context, run_script)
-    # On a busy machine, the join of an emulated guest takes more than five minutes.
-    controller = context.controller("remotemachine", reconciler, workers=32, timeout=900)
+    controller = context.controller("remotemachine", reconciler, workers=_WORKERS, timeout=math.inf)
     controller.watches(reconciler.objects)
     controller.watches(reconciler.machines, _infrastructure_of)
+    controller.watches(reconciler.clusters, reconciler.objects_of_opened_cluster)
     return controller
 
 

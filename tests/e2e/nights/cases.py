@@ -153,7 +153,7 @@ def cut_off_without_guard(lending: Lending) -> None:
     assert JOB in list_processes(lending.host).of_cluster, "nothing should have stopped the job"
     lending.busy_until = 0
     lending.host.reconnect()
-    lending.host.run("\n".join(lending.host.distribution.clean_up_commands))
+    lending.host.run("sh /var/lib/fivespot-host/fivespot-host clean-up")
     lending.fivespot("confirm", lending.name)
     lending.until(lambda: lending.row().back, "the confirmation counts")
     lending.next_night(guarded=False)
