@@ -117,6 +117,11 @@ class Newcomer:
         else:
             self.run(read_page(LEND, "2.").steps[0].script)
 
+    def apply_schedule(self):
+        """Apply only the schedule of `lab.yaml`."""
+        self.lab.write_text(self.adapted(LAB.partition("\n---\n")[0]))
+        self.run("kubectl apply -f lab.yaml")
+
     def follow_other_distributions(self):
         """Lend a host that has been joined by hand."""
         settings = block_with("registerWithTaints", RECIPE)

@@ -104,12 +104,17 @@ class Office:
         assert self.colleague_fetches(NODE_PORT) == "wiki"
         self.desk.run(f"iptables -C {_RULE_OF_THE_NIGHT} 2>/dev/null || iptables -A {_RULE_OF_THE_NIGHT}")
 
-    def morning(self):
-        self.user.skip_to_the_drain()
+    def morning(self, *, has_deadline=True):
+        if has_deadline:
+            self.user.skip_to_the_drain()
+        else:
+            self.user.run("fivespot override clear tbss/nights")
         self.until(lambda: self.user.status()["phase"] == "Inactive", what="the desk is back")
         assert failed_job_pods(self.api, self._evening) == {}
-        self.user.run("fivespot override clear tbss/nights; kubectl delete jobs --all --cascade=foreground")
-        # In a real day the Pods of DaemonSets are collected, a minute after their Node.
+        if has_deadline:
+            self.user.run("fivespot override clear tbss/nights")
+        self.user.run("kubectl delete jobs --all")
+        # In a real day the Pods that are left are collected, a minute after their Node.
         self.user.run(f"kubectl delete pods -A --force --field-selector=spec.nodeName={self.desk.name}")
         self.user.wait_until_closed()
 

@@ -5,8 +5,10 @@ from contextlib import contextmanager
 from functools import partial
 
 from controlplane import select
+from fivespot.api import names
 from harness.wait import eventually
 from support.log_folder import log_folder
+from testhosts import NAMESPACE
 from testhosts.tenants import JOB, list_processes
 
 TAINT = {"key": "example.com/lent", "value": "nights", "effect": "NoSchedule"}
@@ -22,6 +24,23 @@ def logs_kept(cluster, manager):
         folder = cluster.plane.copy_logs(log_folder() / "real-node")
         (folder / "manager.log").write_bytes(manager.log.read_bytes())
         raise
+
+
+def switched_machine(cluster, host, *, name=None, namespace=NAMESPACE, remote=None, **spec):
+    """Lend a host by a ManualSchedule of its own, which is on. ``remote`` is added to the RemoteMachine's spec."""
+    metadata = {"name": name or host.name, "namespace": namespace}
+    cluster.plane.api.create({**SWITCH, "metadata": metadata, "spec": {"enabled": True}})
+    body = cluster.scheduled_machine(host, {**SWITCH, "name": metadata["name"]}, **spec)
+    body["spec"]["infrastructureSpec"]["spec"].update(remote or {})
+    cluster.plane.api.create({**body, "metadata": metadata})
+
+
+def set_switch(cluster, name, *, on):
+    cluster.plane.api.patch(*SWITCH.values(), name, NAMESPACE, {"spec": {"enabled": on}})
+
+
+def status_of(cluster, name, namespace=NAMESPACE):
+    return cluster.plane.api.get(names.API_VERSION, names.KIND, name, namespace)["status"]
 
 
 def history(api, plural, since):

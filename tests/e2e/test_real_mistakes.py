@@ -152,10 +152,8 @@ def test_each_mistake_is_named_by_day_and_its_remedy_cures_it(tmp_path):
 
 
 @pytest.mark.contract("B2.12")
-@pytest.mark.parametrize(
-    ("lab", "refusal"), [(LAB, "kubelet.conf"), (UNGUARDED_LAB, "status 1")], ids=["guarded", "unguarded"]
-)
-def test_a_node_that_is_listed_by_mistake_is_named_refused_and_not_reset(tmp_path, lab, refusal):
+@pytest.mark.parametrize("lab", [LAB, UNGUARDED_LAB], ids=["guarded", "unguarded"])
+def test_a_node_that_is_listed_by_mistake_is_named_refused_and_not_reset(tmp_path, lab):
     with newcomer(tmp_path) as user:
         user.cluster.join_by_hand(user.host)
         user.connect()
@@ -166,7 +164,7 @@ def test_a_node_that_is_listed_by_mistake_is_named_refused_and_not_reset(tmp_pat
 
         user.run("fivespot override set tbss/nights --on --for 1h")
         user.run(f"kubectl wait sm/{user.host.name} --for=condition=Stalled --timeout=170s")
-        assert refusal in user.condition("Stalled")["message"]
+        assert "kubelet.conf" in user.condition("Stalled")["message"]
         user.run("kubectl delete sms/lab")
         assert user.host.run(node) == before
         assert list(user.nodes()) == [user.host.name]

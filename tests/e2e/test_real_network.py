@@ -190,7 +190,7 @@ def test_a_desk_without_guard_and_clean_up_runs_no_pod_by_day_and_jobs_the_next_
 
 
 def lend_with_kubeadm(user):
-    clean_up = block_with("cleanUpCommands:\n", DOCS / "reference/cluster-api.md")
+    clean_up = block_with("  - kubeadm reset", DOCS / "reference/cluster-api.md")
     user.apply_lab(UNGUARDED_LAB.replace("  hosts:\n", f"{textwrap.indent(clean_up, ' ' * 10)}\n  hosts:\n"))
 
 

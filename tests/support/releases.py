@@ -4,9 +4,22 @@ import json
 from pathlib import Path
 
 from compat import RECORDS, RELEASES
+from release.programs import run
+
+from .transcript import DOCS
 
 GUARDED_RELEASES = [release for release in RELEASES if (RECORDS / release / "guarded.json").exists()]
 PREPARING_RELEASES = [release for release in RELEASES if (RECORDS / release / "preparation.json").exists()]
+
+
+def source_of(commit: str, scratch: Path) -> Path:
+    """Return the tree of a commit."""
+    source = scratch / f"source-{commit}"
+    source.mkdir()
+    # With other modes than in a checkout, the files would match no cached layer of the image.
+    run("git", "-C", DOCS.parent, "-c", "tar.umask=user", "archive", f"--output={scratch / 'source.tar'}", commit)
+    run("tar", "--extract", "--file", scratch / "source.tar", "--directory", source)
+    return source
 
 
 def guard_files(release):

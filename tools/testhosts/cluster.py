@@ -93,7 +93,7 @@ class HostCluster:
             """A kubeconfig with a client certificate, as `kubeadm init` writes one."""
             self._prepare_joins()
             if self._connected:
-                self._connect()
+                self.connect()
             self._provider = self._provider_process(programs)
             self._provider.start()
             stack.callback(self._provider.kill)
@@ -161,13 +161,15 @@ class HostCluster:
                 return f"{child.name} ended; the end of {child.log}:\n{child.tail()}"
         return self.plane.failed()
 
-    def manager(self, *arguments: str, token_seconds: int = 3600) -> ManagerProcess:
+    def manager(
+        self, *arguments: str, token_seconds: int = 3600, environment: dict[str, str] | None = None
+    ) -> ManagerProcess:
         """Return fivespot's manager as it is shipped, not started yet. Nothing renews its token."""
         plane = self.plane
         token = plane.service_account_token(SYSTEM_NAMESPACE, SERVICE_ACCOUNT, seconds=token_seconds)
         kubeconfig = plane.kubeconfig(plane.folder / "fivespot.kubeconfig", token=token, namespace=SYSTEM_NAMESPACE)
         shipped = ("--enable-leader-election", "--require-admission-policy")
-        return ManagerProcess(plane, *shipped, *arguments, kubeconfig=kubeconfig)
+        return ManagerProcess(plane, *shipped, *arguments, kubeconfig=kubeconfig, environment=environment)
 
     def scheduled_machine(self, host: Host, schedule: Json, **spec: Any) -> Json:
         """Return a ScheduledMachine of a host's name that lends it, with ``spec`` added."""
@@ -199,18 +201,20 @@ class HostCluster:
         authority = plane.ca_file.read_text()
         values = {"url": plane.url, "authority": base64.b64encode(authority.encode()).decode(), "version": KUBELET}
         api.create_many(yaml.safe_load_all(Template((_HERE / "join.yaml").read_text()).substitute(values)))
-        metadata = {"name": _KEY, "namespace": NAMESPACE}
-        api.create(
-            {
-                "apiVersion": "v1",
-                "kind": "Secret",
-                "metadata": metadata,
-                "stringData": {"value": self.ssh_key.read_text()},
-            }
-        )
+        self._store_key(NAMESPACE)
 
-    def _connect(self) -> None:
-        command = [sys.executable, "-m", "fivespot.cli", "connect", CLUSTER, f"--kubeconfig={self.admin_conf}"]
+    def _store_key(self, namespace: str) -> None:
+        metadata = {"name": _KEY, "namespace": namespace}
+        key = {"value": self.ssh_key.read_text()}
+        self.plane.api.create({"apiVersion": "v1", "kind": "Secret", "metadata": metadata, "stringData": key})
+
+    def connect(self, namespace: str = NAMESPACE) -> None:
+        """Make the Cluster. One in a further namespace counts as another cluster, and gets the SSH key too."""
+        if namespace != NAMESPACE:
+            self.plane.kubectl("create", "namespace", namespace)
+            self._store_key(namespace)
+        where = (f"--kubeconfig={self.admin_conf}", f"--namespace={namespace}")
+        command = [sys.executable, "-m", "fivespot.cli", "connect", CLUSTER, *where]
         user = [f"--workload-kubeconfig={self.admin_conf}"]
         if self._small_role:
             self.plane.kubectl("apply", "-f", str(MANIFESTS / "users/cluster-api.yaml"))

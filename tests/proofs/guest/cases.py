@@ -15,8 +15,8 @@ from .evening import Night
 from .lender import HOST, Lender
 from .server import SCRATCH_MIB, SHM_MIB, Reading, Server
 
-_OWNERS_MIB = 1536
-"""Of the guide's reserve of 2 GiB, the rest is for the system, containerd and the kubelet."""
+_OWNERS_MIB = 768
+"""The join reserves 1 GiB more than is in use. The rest of that is for the kubelet and the shims."""
 _HEADROOM_MIB = 64
 """What a Pod needs besides its data to stay within its limit."""
 _OWNERS_NEW_PROCESSES = 200

@@ -29,6 +29,7 @@ from .server import Server
 
 _PAGE = DOCS / "guides/workstations.md"
 _LOGS = REPORTS / "desk"
+_HOST_ID = "SN-4711"
 _DISK_PERCENT = 88
 _OWNERS_SHARE = 0.9
 _WEIGHT_OF_32_THREADS = 1250
@@ -116,11 +117,11 @@ class Desk:
         return [f"`systemctl suspend` says: {refusal}"]
 
     def another_computer(self) -> list[str]:
-        self._run("hostname lab-2")
+        """The playbook has recorded the guide's hostID, and the set expects another one at this address."""
         lab = changed(LAB, _PAGE).replace("20Gi", "300Mi")
-        self._lender.apply_guide(self._server.guest.ssh_port, lab)
+        self._lender.apply_guide(self._server.guest.ssh_port, lab.replace(_HOST_ID, "SN-0815"))
         self._lender.open_until(int(time.time() + HOUR))
-        self._lender.until(lambda: "status 99" in self._lender.status.message, "the status names the failed check")
+        self._lender.until(lambda: "another hostID" in self._lender.status.message, "the status names the refusal")
         assert self._lender.api.list("v1", "Node") == []
         assert not self._run("ls -d /etc/kubernetes/kubelet.conf /usr/local/lib/fivespot-host 2>/dev/null || true")
         return [self._lender.status.message]
@@ -130,7 +131,7 @@ class Desk:
         used, free = map(int, self._run("df --block-size=1 --output=used,avail / | tail -n 1").split())
         self._run(f"fallocate --length {(used + free) * _DISK_PERCENT // 100 - used} /home/owner/data")
         self._set_clock()
-        self._run(f"hostname {HOST}")
+        self._run("echo SN-0815 >/var/lib/fivespot-prepare/host-id")
         retry = {"metadata": {"annotations": {"5spot.finos.org/retry": "1"}}}
         self._lender.api.patch("infrastructure.cluster.x-k8s.io/v1beta2", "RemoteMachine", HOST, NAMESPACE, retry)
         findings = lend(self._lender, self._server, self._before)

@@ -20,7 +20,7 @@ from controlplane.server import CLUSTER_API_CONTROLLERS
 from fivespot import __version__
 from harness import MANIFESTS, SYSTEM_NAMESPACE
 from harness.providers import ProviderKind
-from proofs.proof import REPOSITORY, Budget, Result
+from proofs.proof import Budget, Result
 from release.chart import CHART
 from release.programs import HELM, ReleaseError, require, run, say
 from support.environment import Environment, ProvidersProcess
@@ -135,16 +135,6 @@ def forbidden(plane: ControlPlane) -> list[str]:
         for event in select(plane.audit(), code=403)
         if event["user"]["username"].startswith("system:serviceaccount:") and "dryRun" not in event["requestURI"]
     ]
-
-
-def source_of(release: str, scratch: Path) -> Path:
-    """Return the tree of a commit."""
-    source = scratch / f"source-{release}"
-    source.mkdir()
-    # With other modes than in a checkout, the files would match no cached layer of the image.
-    run("git", "-C", REPOSITORY, "-c", "tar.umask=user", "archive", f"--output={scratch / 'source.tar'}", release)
-    run("tar", "--extract", "--file", scratch / "source.tar", "--directory", source)
-    return source
 
 
 class SwitchedMachine(Rig):

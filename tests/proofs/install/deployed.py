@@ -20,18 +20,19 @@ from proofs.proof import REPORTS, Proof
 from release.chart import CHART
 from release.image import build, native_architecture
 from release.programs import ReleaseError, run
+from support.releases import source_of
 from testhosts import KUBELET, NAMESPACE, HostCluster
 from testhosts.cluster import CLUSTER
 from testhosts.programs import unavailable
 
-from .cluster import Facts, forbidden, source_of, steps
+from .cluster import Facts, forbidden, steps
 from .flannel_upgrade import upgrade_on_flannel
 from .helm_release import REPOSITORY, helm_upgrade, import_image, ready_pods
 from .lent_host import MACHINE, LentHost, until
 
 _WITHOUT_GUARD = "0.4.0"
-_PREVIOUS = "0.10.0"
-_COMMITS = {_WITHOUT_GUARD: "92c886a", _PREVIOUS: "2336d77c"}
+_PREVIOUS = "0.11.0"
+_COMMITS = {_WITHOUT_GUARD: "92c886a", _PREVIOUS: "9583ec47"}
 _SERVER = f"https://{SERVICE_ADDRESS}:443"
 _ACCESS = "lending"
 """The name of the account with which the manager reaches the workload cluster, and of its kubeconfig's Secret."""

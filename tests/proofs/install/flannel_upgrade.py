@@ -2,14 +2,12 @@
 
 from __future__ import annotations
 
-import json
 from pathlib import Path
 
-from e2e.newcomer import NAMESPACE, Newcomer, block_with
+from e2e.newcomer import NAMESPACE, Newcomer
 from e2e.office import Office, office_of
 from fivespot import __version__
 from harness import MANIFESTS, SYSTEM_NAMESPACE
-from support.transcript import DOCS
 from testhosts import HostCluster
 
 from .cluster import Facts
@@ -53,8 +51,6 @@ def upgrade_on_flannel(cluster: HostCluster, scratch: Path, images: Path, previo
 def _change_release(lab: Office, version: str) -> str:
     """Change the release as the changelog says while the desk is lent, and end that night."""
     before, is_rollback = _identities(lab), version != __version__
-    if is_rollback:
-        _spell_out_defaults(lab.user)
     helm_upgrade(lab.user.cluster, SYSTEM_NAMESPACE, {"image": {"tag": version if is_rollback else ""}})
     pods = ready_pods(lab.user.cluster, version, agents=0)
     assert _identities(lab) == before
@@ -62,14 +58,6 @@ def _change_release(lab: Office, version: str) -> str:
     assert lab.user.condition("HostVacated")["status"] == "True"
     lab.expect_owner_connected()
     return f"{pods}; the Jobs run on, and the host confirms its hand-back"
-
-
-def _spell_out_defaults(user: Newcomer) -> None:
-    """Take the changelog's steps for a roll-back that concern `lab.yaml`."""
-    reset = block_with("test ! -e /var/lib/kubelet/fivespot-lending", DOCS / "reference/cluster-api.md").strip()
-    spec = {"handback": {"onScheduleFailure": "HandBack"}, "infrastructureSpec": {"spec": {"cleanUpCommands": [reset]}}}
-    patch = json.dumps({"spec": {"template": {"spec": spec}}})
-    user.cluster.plane.kubectl("patch", "sms/lab", f"--namespace={NAMESPACE}", "--type=merge", f"--patch={patch}")
 
 
 def _identities(lab: Office) -> list[str]:

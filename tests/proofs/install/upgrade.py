@@ -12,8 +12,9 @@ from harness import MANIFESTS, SYSTEM_NAMESPACE
 from harness.wait import eventually
 from proofs.proof import REPOSITORY, Proof
 from release.image import build, native_architecture
+from support.releases import source_of
 
-from .cluster import BareCluster, Facts, SwitchedMachine, source_of, steps
+from .cluster import BareCluster, Facts, SwitchedMachine, steps
 from .pod import Unpacked
 
 _RELEASE = "e6f5733"
