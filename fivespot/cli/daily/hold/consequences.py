@@ -130,7 +130,7 @@ class _Preview:
         explanation = explain(evaluated)
         if explanation.settled is Settled.CANNOT_TELL:
             return None
-        place, events = explanation.opening.place, explanation.next
+        place, events = explanation.headline_facts.place, explanation.next
         if (
             booking is None
             and explanation.reason == Reason.GRACE_PERIOD_ACTIVE
@@ -215,7 +215,7 @@ def _blocked(explanation: Explanation, booking: Reclaim | None) -> str:
     facts = explanation.headline_inputs
     if not facts.state.stuck and facts.word != Word.NOT_CONFIRMED:
         return ""
-    said = [fact.what for fact in explanation.opening.cause]
+    said = [fact.what for fact in explanation.headline_facts.cause]
     stops = facts.state.guard_stop_times
     if booking is not None and booking.start is not None and facts.state.blocker is Blocker.SERVER and stops:
         if all(stop is not None and stop <= booking.start for stop in stops):
