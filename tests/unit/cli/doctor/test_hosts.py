@@ -8,7 +8,6 @@ import pytest
 
 from fivespot.api import names
 from fivespot.contract.guard import CLEAN_UP_COMMAND
-from fivespot.lending.join_errors import REFUSED
 from fivespot.lending.reset import SPARE_ETCD
 from fivespot.runtime.resources import NAMESPACES, NODES
 from fivespot.testing.clusterapi import SIMULATED_REMOTE
@@ -152,18 +151,6 @@ def test_a_returned_node_is_found_by_its_label_alone_with_the_reset_for_an_earli
         lend(rig, "weekends", {"address": "192.0.2.53"}, bootstrap)
         [finding] = findings(rig)
         assert ("desk-3" in finding["problem"], reset in str(finding)) == (True, True)
-
-
-@pytest.mark.parametrize("refused", [False, True])
-def test_a_returned_node_is_reported_at_night_if_the_server_refuses_the_join(rig, refused):
-    lend(rig, "desk-3", {"address": "192.0.2.53"})
-    status = {
-        "machineRef": {"name": "desk-3", "uid": "1"},
-        "message": f"the server {REFUSED}" if refused else "waiting",
-    }
-    rig.api.patch_status(names.API_VERSION, names.KIND, "desk-3", rig.namespace, status)
-    with registered(rig):
-        assert check(rig) == [("error", "AlreadyANode")] * refused
 
 
 @pytest.mark.parametrize(

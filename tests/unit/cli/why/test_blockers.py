@@ -11,46 +11,15 @@ from fivespot.contract.guard import TAKE_BACK_COMMAND
 from fivespot.controllers.scheduledmachineset import SETS
 from fivespot.lending.kinds import SCHEDULED_MACHINES
 from fivespot.runtime import ElectionSettings, Key, ManagerSettings, merge_patch
-from fivespot.runtime.objects import rfc3339_micro
-from fivespot.runtime.resources import LEASES
 from fivespot.testing.clusterapi.core import MACHINES
 from fivespot.testing.faults import Fail, Rule
 from fivespot.views.facts import Claim, Fact
 from fivespot.views.leaders import CLUSTER_API_LEASE, MANAGER_LEASE
 from fivespot.views.server import Word
 from support.ui_fleet import HOURS
+from unit.cli.why.lab_answers import codes, leave_lease, lent, reasons, why
 
 pytestmark = pytest.mark.contract("B4.14")
-
-
-def why(lab, name="lab-1"):
-    return lab.rig.json(f"why {name}")
-
-
-def reasons(answer):
-    return [problem["reason"] for problem in answer["health"]["problems"]]
-
-
-def codes(answer):
-    return [remedy["code"] for remedy in answer["remedies"]]
-
-
-def lent(lab, *scripts):
-    lab.until(1, "18:59")
-    lab.lend(*scripts or [{}])
-    lab.until(1, "19:05")
-
-
-def leave_lease(lab, key, age=timedelta(), duration=15):
-    """Write a Lease that nobody renews, by a holder whose clock is ``age`` behind."""
-
-    async def write():
-        await lab.rig.cluster.namespace(key.namespace)
-        renewed = rfc3339_micro(lab.rig.cluster.clock.now() - age)
-        spec = {"holderIdentity": "gone", "renewTime": renewed, "leaseDurationSeconds": duration}
-        await lab.rig.client.create(LEASES, {"metadata": key._asdict(), "spec": spec})
-
-    lab.rig.do(write())
 
 
 @pytest.mark.parametrize(("lease", "reason"), [(MANAGER_LEASE, "NotReported"), (CLUSTER_API_LEASE, "ClusterAPIIdle")])

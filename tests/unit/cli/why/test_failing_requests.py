@@ -9,7 +9,7 @@ from fivespot.runtime import Key, merge_patch
 from fivespot.testing.clusterapi.core import MACHINES
 from fivespot.testing.faults import Fail, Rule
 from fivespot.views.leaders import CLUSTER_API_LEASE, MANAGER_LEASE
-from unit.cli.why.test_blockers import codes, leave_lease, lent, reasons, why
+from unit.cli.why.lab_answers import codes, leave_lease, lent, reasons, why
 
 pytestmark = pytest.mark.contract("B4.14")
 

@@ -17,6 +17,14 @@ from fivespot.lending.pause import Pause
 from fivespot.testing.clusterapi import SIMULATED
 from fivespot.testing.faults import Fail, Latency
 from support.nights import ADDRESS, K0SMOTRON, SCHEDULES, SSH, at, lent
+from unit.controllers.scheduledmachine.join_failures import (
+    COMMAND_FAILED,
+    JOIN_FAILED,
+    NO_CONNECTION,
+    exited,
+    failing,
+    report,
+)
 from unit.controllers.scheduledmachine.limits.leases import lease
 
 pytestmark = pytest.mark.virtual_time
@@ -27,22 +35,6 @@ NO_RECEIPT = ("Unknown", "NoReceipt")
 SILENT = ("Unknown", "HostSilent")
 HOOK = names.ANNOTATION_RECEIPT_HOOK
 WEBHOOK_AWAY = Fail(500, message="failed calling webhook: no endpoints available")
-JOIN_FAILED = "failed to provision RemoteMachine:"
-COMMAND_FAILED = f"{JOIN_FAILED} failed to run command: command failed: client exec: ssh session wait:"
-NO_CONNECTION = f"{JOIN_FAILED} failed to connect to host: not connected: client connect: ssh dial: i/o timeout"
-
-
-def exited(status):
-    return f"{COMMAND_FAILED} Process exited with status {status}"
-
-
-def failing(failure):
-    return {"address": ADDRESS, **SSH, "create": "Fail", "failure": failure}
-
-
-def report(night, failure):
-    """Have k0smotron's next attempt fail in this way."""
-    night.rig.of(K0SMOTRON.machine).edit(failure=failure)
 
 
 def is_deleted(night):

@@ -6,7 +6,7 @@ import pytest
 
 from fivespot.history.record import read_history
 from support.nights import K0SMOTRON, lent
-from unit.controllers.scheduledmachine.test_guarded_nights import NO_CONNECTION, exited, failing, report
+from unit.controllers.scheduledmachine.join_failures import NO_CONNECTION, exited, failing, report
 
 pytestmark = [pytest.mark.virtual_time, pytest.mark.contract("B12.11")]
 

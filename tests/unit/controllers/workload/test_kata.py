@@ -250,7 +250,7 @@ async def test_a_remote_machine_gets_plain_text_however_the_file_was_saved(fives
         put_source(rig, saved)
         rig.create(kata=KATA)
         await asyncio.sleep(5)
-        [file] = rig.child(OVER_SSH.bootstrap)["spec"]["files"]
+        [file] = (each for each in rig.child(OVER_SSH.bootstrap)["spec"]["files"] if "contentFrom" in each)
         assert (file.get("encoding"), file["contentFrom"], copy(rig)) == (None, {"secret": FROM_COPY}, CLEAN)
 
 

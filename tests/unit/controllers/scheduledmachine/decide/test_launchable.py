@@ -191,9 +191,11 @@ def test_taints_are_registered_beside_those_of_the_template_and_none_twice():
     own = [{"key": "own", "effect": "NoSchedule"}, {"key": "b", "value": "old", "effect": "NoExecute"}]
     kubeadm = registered("KubeadmConfig", {"joinConfiguration": {"nodeRegistration": {"name": "n", "taints": own}}})
     assert kubeadm == {"joinConfiguration": {"nodeRegistration": {"name": "n", "taints": [own[0], *TAINTS]}}}
-    assert registered("K0sWorkerConfig", {}) == {"args": ["--taints=example.com/lent=yes:NoSchedule,b=:NoExecute"]}
+    uninitialized = "--taints=node.cluster.x-k8s.io/uninitialized=:NoSchedule"
+    k0s = registered("K0sWorkerConfig", {})
+    assert k0s == {"args": ["--taints=example.com/lent=yes:NoSchedule,b=:NoExecute", uninitialized]}
     k0s = registered("K0sWorkerConfig", {"args": ["--taints=b:NoExecute"]})
-    assert k0s == {"args": ["--taints=b:NoExecute", "--taints=example.com/lent=yes:NoSchedule"]}
+    assert k0s == {"args": ["--taints=b:NoExecute", "--taints=example.com/lent=yes:NoSchedule", uninitialized]}
     assert registered("OtherConfig", {}) == {}
 
 

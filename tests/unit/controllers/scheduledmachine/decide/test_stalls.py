@@ -60,10 +60,8 @@ def test_a_start_stalls_without_bootstrap_data_or_with_a_failure(provider_report
 
 
 @pytest.mark.contract("B19.10")
-@pytest.mark.parametrize(
-    ("status", "guarded", "translated"), [(174, True, True), (174, False, False), (1, True, False)]
-)
-def test_only_an_exit_status_of_the_guard_is_translated_and_none_is_blamed_on_the_spec(status, guarded, translated):
+@pytest.mark.parametrize(("status", "guarded", "translated"), [(174, True, True), (174, False, True), (1, True, False)])
+def test_only_an_exit_status_of_the_script_is_translated_and_none_is_blamed_on_the_spec(status, guarded, translated):
     failure = {"failureMessage": f"failed to run command: ssh session wait: Process exited with status {status}"}
     plan = starting(90, read_provider_report(obj(status={"deprecated": {"v1beta1": failure}})), "x", guarded=guarded)
     assert ("containerd" in plan.message) is translated

@@ -28,11 +28,16 @@ class SharedOldServer:
         return NO_SIBLINGS if made is None else replace(NO_SIBLINGS, in_use="a sibling has it")
 
 
+class NoPools:
+    def problem(self, namespace, spec):
+        return ""
+
+
 class Watches(Cached):
     def __init__(self, **remembered):
         super().__init__()
         self.broken, self.caught_up, self.relisting = None, lambda _: None, lambda *_: True
-        self.servers = SharedOldServer()
+        self.servers, self.pools = SharedOldServer(), NoPools()
         self.context = still_context()
         self.record = Record(**{"spec": spec(), "checksum": spec_checksum(WEB)} | remembered)
         self.source = SnapshotSource(self, self.context.clock, Timings(), MachineSettings())
