@@ -148,9 +148,7 @@ def follow_host(known: Host, facts: HostFacts) -> Host:
     if evidence is not None and _is_gone(evidence, facts):
         if evidence.join == Join.UNDER_WAY:
             evidence = replace(evidence, unconfirmed_reason=Reason.NO_RECEIPT.value)
-        if evidence.unconfirmed_reason:
-            others = (each for each in unconfirmed if not _is_same_broken_join(each, evidence))
-            unconfirmed = (*others, as_unconfirmed(evidence, facts.now))[-_MAX_UNCONFIRMED:]
+        unconfirmed = _with_handback(unconfirmed, evidence, facts.now)
         evidence = _after_machine_gone(evidence) if machine is None else None
 
     if machine is not None:
@@ -166,6 +164,16 @@ def follow_host(known: Host, facts: HostFacts) -> Host:
         evidence = None
     still_unconfirmed = (each for each in unconfirmed if each.machine_uid not in facts.settled)
     return Host(evidence, tuple(_escalate_silent_handback(each, facts) for each in still_unconfirmed))
+
+
+def _with_handback(
+    unconfirmed: tuple[UnconfirmedHandback, ...], gone: HostStatus, now: datetime
+) -> tuple[UnconfirmedHandback, ...]:
+    """Add the hand-back of a Machine that is gone, unless it is confirmed."""
+    if not gone.unconfirmed_reason:
+        return unconfirmed
+    others = (each for each in unconfirmed if not _is_same_broken_join(each, gone))
+    return (*others, as_unconfirmed(gone, now))[-_MAX_UNCONFIRMED:]
 
 
 def _is_notable(evidence: HostStatus) -> bool:

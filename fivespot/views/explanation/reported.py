@@ -134,16 +134,24 @@ async def explain_reported(reader: ClusterReader, subject: LendingSummary, now: 
     other_schedules = _hosts_by_own_schedule(subject, members)
     concerned = (member for member in subject.unhealthy_members if member.urgency.concerns_owner)
     whose = {member.name: member.whose for member in concerned if member.whose}
-    warning = state.summary.warning_for_machines if state.summary else ""
-    warning = warning and f"{subject.schedule.label}: {warning}"
-    if (below := state.summary and state.summary.fault_below) and not subject.health.problem(Code.OUT_OF_DATE):
-        warning = "; ".join(filter(None, (below.message, warning)))
+    warning = _schedule_warning(subject, state.summary)
     coming = tuple(_next_change(subject, state.summary, now)) if subject.kind is CAPACITIES else ()
     noted = {host for cause in causes if cause.reason in _NOTED_WAITS for host in cause.hosts}
     overruled = tuple(overruled_hosts(member for member in members if member.name not in noted))
     return ReportedExplanation(
         subject, now, state.word, tuple(causes), remedies, other_schedules, whose, warning, coming, removals, overruled
     )
+
+
+def _schedule_warning(subject: LendingSummary, schedule: ScheduleSummary | None) -> str:
+    if schedule is None:
+        return ""
+    warnings = []
+    if schedule.fault_below is not None and not subject.health.problem(Code.OUT_OF_DATE):
+        warnings.append(schedule.fault_below.message)
+    if schedule.warning_for_machines:
+        warnings.append(f"{subject.schedule.label}: {schedule.warning_for_machines}")
+    return "; ".join(warnings)
 
 
 def _size(capacity: LendingSummary) -> str:

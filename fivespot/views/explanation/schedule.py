@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterable, Iterator, Mapping
 from contextlib import suppress
 from dataclasses import dataclass
 from datetime import datetime
@@ -14,7 +15,14 @@ from fivespot.runtime import ApiError, ConfigError, Object, Resource
 from fivespot.runtime.objects import rfc3339
 from fivespot.views.explanation.schedule_remedies import remedy_below
 from fivespot.views.explanation.verdict import Remedy, Settled, edit_remedy
-from fivespot.views.reader import ClusterReader, optional_lendings, schedule_state, sources_of, with_fault_below
+from fivespot.views.reader import (
+    ClusterReader,
+    ScheduleState,
+    optional_lendings,
+    schedule_state,
+    sources_of,
+    with_fault_below,
+)
 from fivespot.views.related import LendingReader
 from fivespot.views.summaries import LendingSummary, ScheduleSummary, summarize, summarize_machine, summarize_schedule
 from fivespot.views.wording import sentence, stable_word, verdict_phrase
@@ -98,20 +106,28 @@ async def explain_schedule(
     users = [await lending_reader.complete(each) for each in lendings if each.schedule == schedule.id]
     machines = None if listed is None else tuple(each for each in users if each.kind is MACHINES)
     others = tuple(each for each in users if each.kind is not MACHINES)
-    remedies = [
-        Remedy("ExplainSchedule", f"see why {source.label} gives no verdict", f"fivespot why {source}")
-        for source, state in sources.items()
-        if state.undecided
-    ]
-    if schedule.fault_below is not None:
-        remedies = list(dict.fromkeys([remedy_below(schedule.fault_below), *remedies]))
-    if schedule.problem(now) and schedule.cause is None:
-        remedies.append(_remedy(resource, schedule))
-    if behind := next((machine for machine in machines or () if not machine.health.as_wanted), None):
-        problem = f"see why {behind.key.name} is not in the desired state"
-        remedies.append(Remedy("ExplainMachine", problem, f"fivespot why {behind.key}"))
+    remedies = tuple(dict.fromkeys(_remedies(resource, schedule, sources, machines or (), now)))
     states = {source: state.word for source, state in sources.items()}
-    return ScheduleExplanation(schedule, now, _overrides(obj), states, machines, others, tuple(remedies))
+    return ScheduleExplanation(schedule, now, _overrides(obj), states, machines, others, remedies)
+
+
+def _remedies(
+    resource: Resource,
+    schedule: ScheduleSummary,
+    sources: Mapping[ScheduleId, ScheduleState],
+    machines: Iterable[LendingSummary],
+    now: datetime,
+) -> Iterator[Remedy]:
+    if schedule.fault_below is not None:
+        yield remedy_below(schedule.fault_below)
+    for source, state in sources.items():
+        if state.undecided:
+            yield Remedy("ExplainSchedule", f"see why {source.label} gives no verdict", f"fivespot why {source}")
+    if schedule.problem(now) and schedule.cause is None:
+        yield _remedy(resource, schedule)
+    if behind := next((machine for machine in machines if not machine.health.as_wanted), None):
+        problem = f"see why {behind.key.name} is not in the desired state"
+        yield Remedy("ExplainMachine", problem, f"fivespot why {behind.key}")
 
 
 def _users(users: tuple[LendingSummary, ...]) -> list[dict[str, Any]]:

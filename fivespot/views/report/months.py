@@ -15,7 +15,7 @@ from typing import Final, NamedTuple, Self
 from fivespot.contract.late import READY_TIMEOUT
 from fivespot.history.detail import read_detail
 from fivespot.history.outcomes import Ending, Lent, Return, Start, Totals
-from fivespot.history.record import History
+from fivespot.history.record import History, Period
 from fivespot.history.windows import Span, read_windows
 from fivespot.schedule import Zone
 from fivespot.views.wall_clock import local, start_of
@@ -70,11 +70,8 @@ class Periods:
         past = [each for each in history.past() if history.since - _LONGEST <= each.wanted <= history.updated]
         current = history.current
         detail = read_detail(history.detail)
-        following = [*(each.wanted for each in past[1:]), current.wanted if current else history.updated]
-        ends = ((each, each.gone or later) for each, later in zip(past, following, strict=False))
-        lent = [each.as_recorded(end) for each, end in ends]
         endings = detail.kept_endings() if detail else {}
-        lent = [_with_ending(each, endings.get(each.key)) for each in lent]
+        lent = _ended_periods(history, past, endings)
         lent += detail.kept() if detail else ()
         if current is not None:
             running = current.judged(max(now, history.updated))
@@ -117,6 +114,15 @@ class Periods:
                 if start <= instant < end:
                     total = total.plus(part)
         return total
+
+
+def _ended_periods(
+    history: History, past: Sequence[Period], endings: Mapping[tuple[datetime, datetime | None], Ending]
+) -> list[Lent]:
+    """A period whose line has no end lasted until the next one was wanted."""
+    following = [*(each.wanted for each in past[1:]), history.current.wanted if history.current else history.updated]
+    lent = (each.as_recorded(each.gone or later) for each, later in zip(past, following, strict=False))
+    return [_with_ending(each, endings.get(each.key)) for each in lent]
 
 
 def _with_ending(lent: Lent, ending: Ending | None) -> Lent:
