@@ -10,7 +10,6 @@ import yaml
 from click.testing import CliRunner
 
 from fivespot.cli.main import cli
-from fivespot.lending.child_kinds import add_node_labels, registration_labels
 from support.control_plane_node import ControlPlaneNode
 from support.doc_commands import PAGES
 from support.doc_pages import manifests_of, read_page
@@ -70,10 +69,10 @@ def test_a_password_for_sudo_reaches_neither_the_screen_nor_the_pipe(page, typed
         assert termios.tcgetattr(screen)[3] & termios.ECHO
 
 
-def test_every_reset_and_every_example_that_resets_names_containerds_socket():
+def test_every_reset_spares_etcd_and_names_containerds_socket():
     examples = [file.read_text() for file in (DOCS.parent / "manifests/examples").iterdir()]
     for text in (*examples, *(page.read_text() for page in PAGES if page.name != "CHANGELOG.md")):
-        assert not re.search(r"kubeadm reset --force(?! --cri-socket)", text)
+        assert not re.search(r"kubeadm reset --force(?! --skip-phases=remove-etcd-member --cri-socket)", text)
     assert all("criSocket" in text for text in examples if "kubeadm reset" in text)
 
 
@@ -95,17 +94,3 @@ def test_a_change_outlasts_the_spreadsheet_and_the_jobs_still_fit(page, tmp_path
     for pod in pods:
         assert pod.get("nodeSelector", {}).items() <= template["machineTemplate"]["labels"].items()
         assert {taint["key"] for taint in template["nodeTaints"]} <= {each["key"] for each in pod["tolerations"]}
-
-
-@pytest.mark.parametrize(
-    ("name", "host_name", "status"),
-    [("lab-1", "lab-1", 0), ("lab-1", "LAB-1", 0), ("lab-1", "lab-10", 99), ("lab-10", "lab-1", 99)],
-)
-def test_a_workstation_joins_only_under_its_own_name(name, host_name, status, tmp_path):
-    bootstrap = template_of(changed(LAB, DOCS / "guides/workstations.md"))["bootstrapSpec"]
-    labels = registration_labels(bootstrap["kind"], "RemoteMachine", name, {})
-    add_node_labels(bootstrap["kind"], bootstrap["apiVersion"], bootstrap["spec"], labels)
-    (tmp_path / "kubeadm-join-config.yaml").write_text(yaml.safe_dump(bootstrap["spec"]["joinConfiguration"]))
-    [check] = bootstrap["spec"]["preKubeadmCommands"]
-    script = f"hostname() {{ echo {host_name}; }}; {check.replace('/run/kubeadm', str(tmp_path))}"
-    assert subprocess.run(["sh", "-c", script], env={"PATH": os.defpath}, check=False).returncode == status

@@ -5,7 +5,6 @@ from __future__ import annotations
 import pytest
 
 from fivespot.controllers.scheduledmachine.observe.provider_reports import read_provider_report
-from fivespot.controllers.scheduledmachine.observe.snapshot import ProviderReport
 from unit.controllers.scheduledmachine.inputs import obj
 
 
@@ -33,7 +32,14 @@ def test_the_first_failure_is_reported_or_else_the_first_wait(status, failed):
     "status", [None, "text", unmet({"status": "True", "message": "m"}), unmet({"type": "Paused", "message": "m"})]
 )
 def test_a_status_that_is_healthy_or_unreadable_reports_nothing(status):
-    assert read_provider_report(obj(status=status)) == ProviderReport("", failed=False, removing=False, hostless=False)
+    found = read_provider_report(obj(status=status))
+    assert (found.text, found.failed, found.removing, found.hostless, found.broke_off) == (
+        "",
+        False,
+        False,
+        False,
+        False,
+    )
 
 
 @pytest.mark.parametrize(("reason", "removing"), [("Deprovisioning", True), ("NotDeleting", False)])
