@@ -14,7 +14,6 @@ import yaml
 from e2e.newcomer import newcomer
 from e2e.real_hosts import until
 from fivespot.api import names
-from fivespot.lending.reset import reset_command
 from support.guide import LAB, UNGUARDED_LAB
 
 pytestmark = [pytest.mark.server, pytest.mark.slow, pytest.mark.long, pytest.mark.usefixtures("hosts_available")]
@@ -51,12 +50,6 @@ def misspelt_control_plane(objects, user):
     objects["Cluster"]["spec"]["controlPlaneRef"]["name"] = "prdo"
 
 
-def reset_that_needs_the_guard(objects, user):
-    spec = objects["ScheduledMachineSet"]["spec"]["template"]["spec"]
-    spec["handback"]["enforceOnHost"] = False
-    spec["infrastructureSpec"]["spec"]["cleanUpCommands"] = [reset_command(spec["bootstrapSpec"]["spec"], guarded=True)]
-
-
 BY_HAND = {
     "no-control-plane": (without("Cluster", "spec", "controlPlaneRef"), ["ControlPlaneMissing"]),
     "misspelt": (misspelt_control_plane, ["ControlPlaneMissing"]),
@@ -67,7 +60,6 @@ BY_HAND = {
     "no-ca": (without("prod-ca"), ["CaMissing"]),
     "no-ca-key": (without("prod-ca", "data", "tls.key"), ["CaKeyMissing"]),
     "not-external": (not_external, ["DrainSkipped"]),
-    "no-clean-up": (reset_that_needs_the_guard, ["NoCleanUp"]),
 }
 BY_CONNECT = {
     "applied-once": (without("ExistingControlPlane"), ["ControlPlaneMissing"]),

@@ -11,7 +11,7 @@ import yaml
 
 from e2e.newcomer import block_with
 from e2e.office import BALANCER, NODE_PORT, office
-from support.guide import LEND, UNGUARDED_LAB
+from support.guide import LAB, LEND, UNGUARDED_LAB
 from support.releases import guard_files
 from support.transcript import DOCS
 from testhosts.pod_network import FIXED_NETWORK
@@ -27,6 +27,7 @@ pytestmark = [
 
 TROUBLESHOOTING = DOCS / "operate/troubleshooting.md"
 RUNNING_CONTAINERS = "ctr -n k8s.io tasks list -q"
+BARE_RESET = "kubeadm reset --force --skip-phases=remove-etcd-member"
 SECOND_NETWORK = """
 ip netns add trading
 ip link add eth1 up type veth peer name eth0 netns trading
@@ -73,6 +74,10 @@ def office_with_desk(home, mode="iptables", backend="nft"):
         prepare_with_second_network(opened, desk, home / "preparation")
         opened.set_up_desk(desk)
         yield opened
+
+
+def with_clean_up(lab, field):
+    return lab.replace("  hosts:\n", f"{textwrap.indent(field, ' ' * 10)}\n  hosts:\n")
 
 
 def morning_without_clean_up(lab):
@@ -128,7 +133,7 @@ def test_each_night_is_like_the_first_and_each_reset_gives_the_owner_their_netwo
 @pytest.mark.contract("B19.12")
 def test_a_desk_that_the_guard_of_0_6_0_has_left_dirty_works_at_its_next_join(tmp_path):
     with office_with_desk(tmp_path) as lab:
-        lab.user.apply_lab()
+        lab.user.apply_lab(with_clean_up(LAB, f"cleanUpCommands: [{BARE_RESET}]"))
         lab.night()
         for name, content in guard_files("0.6.0").items():
             lab.desk.run(f"printf %s {shlex.quote(content)} >/usr/local/lib/fivespot-host/{name}")
@@ -191,7 +196,7 @@ def test_a_desk_without_guard_and_clean_up_runs_no_pod_by_day_and_jobs_the_next_
 
 def lend_with_kubeadm(user):
     clean_up = block_with("  - kubeadm reset", DOCS / "reference/cluster-api.md")
-    user.apply_lab(UNGUARDED_LAB.replace("  hosts:\n", f"{textwrap.indent(clean_up, ' ' * 10)}\n  hosts:\n"))
+    user.apply_lab(with_clean_up(UNGUARDED_LAB, clean_up))
 
 
 def lend_a_standing_node(user):
