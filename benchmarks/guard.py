@@ -1,14 +1,18 @@
-"""Measure what the guard costs on a lent test host, hours before the drain; needs root.
+"""Measure the size of a test host's join, and what the guard costs there hours before the drain; needs root.
 
 CPU time is that of the guard's service with every program that it ran. Requests are counted in the API server's audit
-log. A second host is lent without the guard.
+log. A second host is lent without the guard. The writes to etcd are all those from the creation of the
+ScheduledMachine until its Node is ready.
 """
 
 from __future__ import annotations
 
+import json
 import os
+import re
 import sys
 import time
+import urllib.request
 from datetime import UTC, datetime, timedelta
 
 from controlplane import select
@@ -20,6 +24,7 @@ from ._cluster import SCHEDULED_MACHINE
 from ._report import Row, parser, positive, progress, report
 
 _SCHEDULE = {"apiVersion": "spotschedules.5spot.finos.org/v1alpha1", "kind": "ManualSchedule"}
+_KUBEADM_CONFIG = ("bootstrap.cluster.x-k8s.io/v1beta2", "KubeadmConfig")
 _SETTLE_SECONDS = 40
 
 
@@ -32,8 +37,8 @@ def main() -> None:
     seconds = 60 * given.minutes
     with HostCluster(2, say=progress) as cluster, cluster.manager(token_seconds=3600 + seconds):
         guarded, unguarded = cluster.hosts
-        _lend(cluster, guarded, guarded=True)
-        _lend(cluster, unguarded, guarded=False)
+        guarded_join = _measure_join(cluster, guarded, guarded=True)
+        unguarded_join = _measure_join(cluster, unguarded, guarded=False)
         time.sleep(_SETTLE_SECONDS)
         progress(f"measuring for {given.minutes} minutes")
         cpu_before = _cpu_seconds(guarded)
@@ -53,10 +58,26 @@ def main() -> None:
         }
 
     rows: list[Row] = [
-        {"host": "guarded", **requests(guarded), "% of a core": 100 * cpu_share},
-        {"host": "unguarded", **requests(unguarded)},
+        {"host": "guarded", **guarded_join, **requests(guarded), "% of a core": 100 * cpu_share},
+        {"host": "unguarded", **unguarded_join, **requests(unguarded)},
     ]
     report(given, f"a lent host before its drain, over {given.minutes} minutes", rows)
+
+
+def _measure_join(cluster: HostCluster, host: Host, *, guarded: bool) -> Row:
+    before = _etcd_bytes(cluster)
+    _lend(cluster, host, guarded=guarded)
+    written = _etcd_bytes(cluster) - before
+    spec = cluster.plane.api.get(*_KUBEADM_CONFIG, host.name, NAMESPACE)["spec"]
+    return {"files": len(spec["files"]), "bootstrap spec, kB": len(json.dumps(spec)) / 1000, "etcd, kB": written / 1000}
+
+
+def _etcd_bytes(cluster: HostCluster) -> float:
+    with urllib.request.urlopen(f"{cluster.plane.etcd_url}/metrics", timeout=30) as response:
+        [total] = re.findall(
+            r"^etcd_debugging_mvcc_total_put_size_in_bytes (\S+)", response.read().decode(), re.MULTILINE
+        )
+    return float(total)
 
 
 def _lend(cluster: HostCluster, host: Host, *, guarded: bool) -> None:

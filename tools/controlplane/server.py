@@ -152,18 +152,18 @@ class ControlPlane:
         self.credentials = Credentials(self.folder / "pki")
         etcd, peer, secure, manager, *core = free_ports(7)
         self.url = f"https://127.0.0.1:{secure}"
-        self._etcd_url = f"http://127.0.0.1:{etcd}"
+        self.etcd_url = f"http://127.0.0.1:{etcd}"
         self._manager_port = manager
         self.audit_log = AuditLog(self.folder / "audit.log")
         self.api = Api(self.url, ca_file=self.ca_file, token=self.token)
         self.admin_kubeconfig = self.kubeconfig(self.folder / "admin.kubeconfig")
-        command = etcd_command(self.binaries, self.folder, client_url=self._etcd_url, peer_port=peer)
+        command = etcd_command(self.binaries, self.folder, client_url=self.etcd_url, peer_port=peer)
         self._etcd = self._child("etcd", command)
         command = apiserver_command(
             self.binaries,
             self.folder,
             self.credentials,
-            etcd_url=self._etcd_url,
+            etcd_url=self.etcd_url,
             port=secure,
             audit_log=self.audit_log.path,
             audit_policy=POLICY if self._with_audit else None,
@@ -243,7 +243,7 @@ class ControlPlane:
         return True
 
     def _etcd_answers(self) -> bool:
-        host, port = self._etcd_url.removeprefix("http://").split(":")
+        host, port = self.etcd_url.removeprefix("http://").split(":")
         return answers(http.client.HTTPConnection(host, int(port), timeout=1), "/health")
 
     def _manager_answers(self) -> bool:

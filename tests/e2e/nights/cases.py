@@ -70,7 +70,7 @@ def off_and_booted_later(lending: Lending) -> None:
 
 
 def take_back(lending: Lending) -> None:
-    """The owner needs no network. The manager hears of it later, and leaves the host alone for this window."""
+    """The owner needs no network. The manager hears of it later, and the host stays out for at least two hours."""
     lending.begin()
     lending.host.cut_off()
     lending.busy_until = 0
@@ -83,7 +83,13 @@ def take_back(lending: Lending) -> None:
     lending.expect_receipt("take-back")
     lending.watch_for(_RESTART)
     assert lending.status.phase == "Inactive", lending.status.message
-    lending.next_night()
+
+    lending.open_again()
+    lending.until(lambda: lending.status.reason == "TakenBackOnHost", "the host refuses a join within two hours")
+    assert not lending.row().problems
+    # The two hours are over.
+    lending.host.run("rm /var/lib/fivespot-host/kept-until /run/fivespot-host/kept-until")
+    lending.await_next_join()
 
 
 def kill_switch(lending: Lending) -> None:

@@ -107,12 +107,18 @@ class Lending:
 
     def next_night(self, *, guarded: bool = True) -> None:
         """Open the schedule again. The host has to join, which confirms the last night's hand-back."""
+        self.open_again(guarded=guarded)
+        self.await_next_join(guarded=guarded)
+
+    def open_again(self, *, guarded: bool = True) -> None:
         self.api.patch(*SWITCH.values(), self.name, NAMESPACE, {"spec": {"overrides": None}})
         self.until(lambda: not self.status.in_schedule, "the schedule has closed")
         change = {"spec": {"handback": {"enforceOnHost": guarded}}}
         self.api.patch(names.API_VERSION, names.KIND, self.name, NAMESPACE, change)
         self.free_from = math.inf
         self.set_close(time.time() + HOUR)
+
+    def await_next_join(self, *, guarded: bool = True) -> None:
         self.await_job()
         self.until(lambda: not self.row().problems, "no problem is left")
         if guarded:
