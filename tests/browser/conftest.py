@@ -56,6 +56,8 @@ def visit(chromium: Browser) -> Iterator[Callable[..., Page]]:
         page.on("console", lambda line: problems.append(line.text) if "Security Policy" in line.text else None)
         page.on("request", lambda request: None if request.url.startswith(origin) else problems.append(request.url))
         page.goto(address)
+        # The page imports its scripts after it has loaded, and they set the theme. A proxy's page has neither.
+        page.locator("html[data-theme], html:not(:has(#loading))").wait_for(state="attached")
         return page
 
     with ExitStack() as stack:

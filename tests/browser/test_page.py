@@ -312,7 +312,10 @@ def test_the_keyboard_leads_to_the_remedy_and_back(bank: Site, visit: Visit) -> 
     page.get_by_role("link", name="1mo").focus()
     for key in ("Tab", "ArrowDown", "Enter"):
         page.keyboard.press(key)
-    page.get_by_role("button", name="Copy").first.press("Enter")
+    expect(page.get_by_role("button", name="Copy").first).to_be_visible()
+    for key in ("Tab", "Tab", "Enter"):
+        page.keyboard.press(key)
+    expect(page.get_by_role("button", name="Copied")).to_be_focused()
     assert page.evaluate("navigator.clipboard.readText()").startswith("kubectl api-resources")
     page.keyboard.press("Escape")
     expect(row(page, "pricing-gpu").get_by_role("link")).to_be_focused()
@@ -345,7 +348,8 @@ def test_axe_finds_no_violation_in_any_view(bank: Site, visit: Visit, screen: st
     check(dark="dark")
     page.get_by_role("button", name="Close").click()
     page.get_by_role("link", name="Fleet").click()
-    expect(page.get_by_role("row")).to_have_count(4)
+    # On a phone each line names its own numbers, so the table has no head.
+    expect(page.get_by_role("row")).to_have_count(3 if screen == "phone" else 4)
     if screen == "desktop":
         page.set_viewport_size({"width": 1440, "height": 650})
     check(desktop="fleet")
