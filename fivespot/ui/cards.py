@@ -63,6 +63,7 @@ class Card(msgspec.Struct, frozen=True):
     :param may_change: the viewer can take the server back and book it.
     :param takeable: a reclaim would bring it back sooner. Nothing makes a drain that has begun any faster.
     :param drain: the seconds that the work on it gets to end; None if the server is back.
+    :param waits_for_pause: no reclaim brings it back before the people who run the cluster end their pause.
     :param lenders: the ids of the rows whose schedules may lend it.
     :param turned_off: those of ``lenders`` that the people who run the cluster keep from lending, with no end.
     :param foreseen: the forecasts of its schedules have been computed.
@@ -74,6 +75,7 @@ class Card(msgspec.Struct, frozen=True):
     may_change: bool
     takeable: bool
     drain: int | None
+    waits_for_pause: bool
     lenders: list[str]
     turned_off: list[str]
     foreseen: bool
@@ -118,13 +120,15 @@ def card_of(machine: MachineRow, find: FindRow, now: int, *, may_change: bool) -
     server = _Server([machine, *siblings], find, now)
     holder = server.holder
     lenders = [each for each in server.machines if not each.disabled] or [machine]
+    is_lent_or_joining = holder.lent or (holder.wanted and holder.word != Word.BACK)
     return Card(
         id=machine.id,
         standing=_standing(server, holder),
         bookings=_reclaims_ahead(machine, now),
         may_change=may_change,
-        takeable=holder.lent or (holder.wanted and holder.word != Word.BACK),
+        takeable=is_lent_or_joining and not (holder.pause_outranks_reclaims and server.reclaims_in_force),
         drain=None if holder.back else holder.drain,
+        waits_for_pause=holder.pause_outranks_reclaims,
         lenders=[each.id for each in lenders],
         turned_off=[each.id for each in lenders if server.is_turned_off(each)],
         foreseen=all(_is_foreseen(each, find) for each in server.machines),

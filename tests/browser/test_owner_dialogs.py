@@ -10,6 +10,7 @@ from browser.pages import PHONE, press, server, violations
 from fivespot.api import names
 from fivespot.lending.kinds import SCHEDULED_MACHINES
 from fivespot.lending.pause import Pause
+from fivespot.testing.clusterapi.core import CLUSTERS
 from support.ui_fleet import HOURS, edit, november, weekdays
 
 pytestmark = pytest.mark.contract("B13.7")
@@ -158,3 +159,26 @@ def test_a_server_that_is_taken_back_while_it_joins_is_on_its_way_back_and_a_hel
     expect(server(page, "joining").locator(".standing")).to_have_text("On its way back")
     lab.site.skip_to(november(24, 22, 30))
     expect(server(page, "joining")).to_contain_text("YoursIt will be lent again at 19:00 tomorrow.")
+
+
+def test_a_take_back_overrules_a_hold_and_says_that_it_waits_for_a_paused_cluster(lab):
+    lab.add("desk")
+    lab.site.skip_to(november(24, 22, 2))
+    hold = {"metadata": {"annotations": {names.ANNOTATION_PAUSED: Pause("ops").encode()}}}
+    lab.site.call(edit, lab.site.client, SCHEDULED_MACHINES, "default/desk", hold)
+    page = lab.open()
+    card, result = server(page, "desk"), page.locator("#choice-result")
+    expect(card).to_contain_text("paused its return")
+    press(card, "Take it back now")
+    expect(result).to_contain_text("gets up to")
+
+    lab.site.call(edit, lab.site.client, CLUSTERS, "default/prod", {"spec": {"paused": True}})
+    expect(result).to_contain_text("only when they end the pause")
+    expect(result).not_to_contain_text("gets up to")
+    confirm(page, "Take it back")
+    expect(card.get_by_role("button", name="Undo")).to_be_visible()
+    expect(card.get_by_role("button", name="Take it back now")).to_have_count(0)
+
+    lab.site.call(edit, lab.site.client, CLUSTERS, "default/prod", {"spec": {"paused": False}})
+    lab.site.skip_to(november(24, 22, 30))
+    expect(card.locator(".standing")).to_have_text("Yours")

@@ -95,6 +95,7 @@ class MachineRow(_Row, frozen=True, tag="machine"):
     :param drain: ``nodeDrainTimeout`` in seconds.
     :param cleanup: the end of the grace period that is under way.
     :param held: it stays as it is, because it is paused or its schedule gives no verdict.
+    :param pause_outranks_reclaims: the administrator's stop or Cluster API's pause applies, and not just a hold.
     :param cause: what outranks its schedule, such as a reclaim, as a :class:`~fivespot.lending.controls.Want`.
     :param pinned: the label that the page shows for ``cause``, or "Paused".
     :param late: the reason of condition Late, if that is True.
@@ -136,6 +137,7 @@ class MachineRow(_Row, frozen=True, tag="machine"):
     cleanup: int | None = None
     held: bool = False
     paused: bool = False
+    pause_outranks_reclaims: bool = False
     disabled: bool = False
     cause: str = ""
     pinned: str = ""

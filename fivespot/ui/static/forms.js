@@ -14,6 +14,7 @@ const LAST_YEAR = 2200;
 /** The limits of a reason in ui/actions.py. */
 const REASON_CHARACTERS = 200;
 const REASON_BYTES = 256;
+const PAUSED = "The people who run the cluster have paused its return. It comes back only when they end the pause, so tell them.";
 
 const option = (type, name, value, checked, label) =>
   h("label.option", { "data-key": value }, h("input", { type, name, value, checked }), label);
@@ -26,12 +27,13 @@ function excess(reason) {
   return [...reason.slice(read)].length;
 }
 
-function proposal({ row, drain }, view, spans, change, notes = []) {
+function proposal({ row, drain, waits_for_pause: isPaused }, view, spans, change, notes = []) {
   const waits = drain !== null && spans.some(({ start }) => !(start > view.now + drain));
+  const delay = isPaused ? PAUSED : `Work that runs on it gets up to ${duration(drain)} to end, and then it is cleaned up.`;
   return {
     change,
     result: spans.map((span) => `Yours ${spanInWords(span, view)}.`),
-    notes: [...notes, waits && `Work that runs on it gets up to ${duration(drain)} to end, and then it is cleaned up.`],
+    notes: [...notes, waits && delay],
     done: `${row.name} is booked for you ${allInWords(spans, view)}.`,
   };
 }
