@@ -110,6 +110,13 @@ def test_enter_opens_the_exact_match_although_a_problem_sorts_first(site, visit,
         expect(page.get_by_role("dialog")).to_be_hidden()
 
 
+def test_enter_opens_the_exact_match_in_a_set_that_is_closed(site, visit):
+    page = visit(site.address("q=lab-1&closed=default/lab"))
+    expect(row(page, "lab")).to_be_visible()
+    page.locator("#q").press("Enter")
+    expect(page.locator("#panel-title")).to_have_text("lab-1")
+
+
 def test_a_phone_shows_the_problems_of_the_fleet_the_viewer_and_a_zone_that_is_not_known(site, visit):
     page = visit(site.address("view=fleet&zone=Berlin"), **PHONE)
     expect(page.locator("#notices")).to_contain_text("Berlin")

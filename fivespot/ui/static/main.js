@@ -249,13 +249,13 @@ $("q").addEventListener("keydown", (event) => {
   render();
   const groups = filtered(schedules, route());
   const exact = exactMatch(groups, route());
-  if (route().view !== "fleet") {
-    const link = focusFound(exact);
-    if (event.key === "Enter") link?.click();
-  } else if (event.key === "Enter") {
-    const found = exact ?? groups.flatMap(({ machines }) => worstFirst(machines))[0];
-    if (found) navigate(panelHref(found));
-  } else $("fleet").querySelector("a")?.focus();
+  const isFleet = route().view === "fleet";
+  if (event.key === "ArrowDown") return isFleet ? $("fleet").querySelector("a")?.focus() : focusFound(exact);
+  // The fleet has no row for a machine, and neither has a set that is closed.
+  const found = exact ?? (isFleet && groups.flatMap(({ machines }) => worstFirst(machines))[0]);
+  const link = isFleet ? null : focusFound(exact);
+  if (found) navigate(panelHref(found));
+  else link?.click();
 });
 onSharedToken(connect);
 addEventListener("popstate", () => {
