@@ -116,7 +116,8 @@ form.addEventListener("submit", (event) => {
   if (followChoice() && choice.proposal.change) confirm();
 });
 $("choice-cancel").addEventListener("click", () => saving || closeDialog(dialog));
-dialog.addEventListener("cancel", (event) => saving && event.preventDefault());
+// Escape closes the dialog without a call of `closeDialog`.
+dialog.addEventListener("cancel", (event) => (saving ? event.preventDefault() : settle()));
 // The browser returns the focus to the button that opened the dialog, unless that is gone.
 dialog.addEventListener("close", () => {
   if (dialog.open || $("servers").contains(document.activeElement)) return;

@@ -167,7 +167,7 @@ export function fleetTable(groups, { zone, now }) {
         "td",
         next
           ? [`${next.up ? "Start" : "Stop"} ${zone.brief(next.at, now)} `, h("small", relative(next.at, now))]
-          : h("span.muted", "None"),
+          : h("span.muted", "No change"),
       ),
     );
   };

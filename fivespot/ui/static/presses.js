@@ -1,4 +1,4 @@
-// Keeps a press from acting on what its maker has not seen. Every dialog opens and closes through this module.
+// Keeps a press from acting on what its maker has not seen. Every dialog opens through this module.
 //
 // For a moment after controls have appeared, moved or changed their meaning, no press counts, whether it comes from a
 // mouse, a finger or a key. Times are those at which the events happened, so a busy browser changes nothing.
@@ -98,5 +98,3 @@ function onClick(event) {
 addEventListener("pointerdown", begin, { capture: true });
 addEventListener("keydown", onKey, { capture: true });
 addEventListener("click", onClick, { capture: true });
-// Escape closes a dialog without a call of `closeDialog`.
-addEventListener("cancel", settle, { capture: true });
