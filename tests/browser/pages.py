@@ -34,6 +34,12 @@ def press(card: Locator, button: str) -> None:
     card.and_(card.page.locator("[data-foreseen]")).get_by_role("button", name=button).click()
 
 
+def press_enter(target: Locator) -> None:
+    """Press Enter on a control once the page takes presses again. A click waits for that by itself."""
+    target.click(trial=True)
+    target.press("Enter")
+
+
 def expect_at(page: Page, name: str, instant: datetime, text: str) -> None:
     """Point at an instant of a row until the tooltip has the text."""
     address = f"?zoom=1d&from={int(instant.timestamp()) - _DAY // 2}"

@@ -6,7 +6,7 @@ import pytest
 from playwright.sync_api import expect
 
 from browser.owners import Lab, first_of, hold_requests, open_lab_site
-from browser.pages import PHONE, press, server, violations
+from browser.pages import PHONE, press, press_enter, server, violations
 from fivespot.lending.kinds import SCHEDULED_MACHINES
 from fivespot.runtime import Key
 from fivespot.testing.faults import Fail, Rule
@@ -40,7 +40,7 @@ def test_two_presses_on_undo_end_one_booking_and_name_it(lab, by):
     undo = card.get_by_role("button", name="Undo")
     expect(undo).to_have_count(3)
     if by == "keyboard":
-        undo.first.press("Enter")
+        press_enter(undo.first)
         expect(undo).to_have_count(2)
         expect(card).to_be_focused()
         expect(undo.first).to_be_enabled()
@@ -94,11 +94,12 @@ def test_the_focus_stays_with_its_server_when_the_list_changes_and_after_a_dialo
     lab.add("focus-1")
     expect(page.locator(".server h3")).to_contain_text(["focus-1", "focus-2"])
     expect(take).to_be_focused()
-    page.keyboard.press("Enter")
+    press_enter(take)
+    expect(page.get_by_role("dialog")).to_be_visible()
     page.keyboard.press("Escape")
     expect(take).to_be_focused()
-    page.keyboard.press("Enter")
-    page.get_by_role("dialog").get_by_role("button", name="Take it back").press("Enter")
+    press_enter(take)
+    press_enter(page.get_by_role("dialog").get_by_role("button", name="Take it back"))
     expect(take).to_have_count(0)
     expect(card).to_be_focused()
     assert (len(lab.stored("focus-1")), len(lab.stored("focus-2"))) == (0, 1)
