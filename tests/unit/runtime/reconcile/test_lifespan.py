@@ -17,7 +17,7 @@ pytestmark = pytest.mark.virtual_time
 def started(hook, run=lambda: asyncio.sleep(1000), *, fatal=False):
     clock, rng = SimpleNamespace(monotonic=asyncio.get_running_loop().time), SimpleNamespace(random=lambda: 0.0)
     lifespan = Lifespan(asynccontextmanager(hook), lambda _: None, clock=clock, rng=rng, timeout=10)
-    return lifespan, asyncio.create_task(lifespan.related(run, "notes", lambda _: fatal))
+    return lifespan, asyncio.create_task(lifespan.around(run, "notes", lambda _: fatal))
 
 
 async def stop(task):

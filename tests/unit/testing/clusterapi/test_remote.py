@@ -52,7 +52,8 @@ async def test_a_host_of_the_pool_serves_one_machine_at_a_time(fivespot_cluster)
     async with lending(cluster, "a", "b", pool="desks") as system:
         await create(cluster, SECRETS, "ssh")
         for pool, address in (("desks", "192.0.2.1"), ("attic", "192.0.2.2")):
-            await create(cluster, POOLED, pool, spec={"pool": pool, "machine": {"address": address, **KEY_REF}})
+            machine = {"address": address, "customCleanUpCommands": [], **KEY_REF}
+            await create(cluster, POOLED, pool, spec={"pool": pool, "machine": machine})
         await asyncio.sleep(60)
         by_state = {state: name for name, state in (await states(cluster)).items()}
         assert by_state.keys() == {"192.0.2.1", "free pooled machine not found"}
