@@ -26,11 +26,11 @@ from fivespot.providers.sdk import Almanac, Context, EventNote, OverrideRecord, 
 from fivespot.providers.sdk.calendar_end import with_calendar_end
 from fivespot.providers.sdk.context import Index, NoDependencies
 from fivespot.providers.sdk.decider import DecisionFailure
-from fivespot.providers.sdk.override_spec import read_records, write_records
 from fivespot.providers.sdk.status import SPEC_WARNINGS, stored_instant, stored_since
 from fivespot.runtime import ConfigError, Key, Resource
 from fivespot.runtime.objects import rfc3339
 from fivespot.runtime.telemetry.logs import traceback_text
+from fivespot.verdicts.override_spec import read_records, write_records
 
 if TYPE_CHECKING:
     from fivespot.forecast.samples import Recording

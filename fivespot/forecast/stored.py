@@ -21,9 +21,9 @@ from fivespot.providers.references import section
 from fivespot.providers.registry import shipped_resource
 from fivespot.providers.sdk import Context, Index, Verdict, apply_overrides
 from fivespot.providers.sdk.context import NoDependencies
-from fivespot.providers.sdk.override_spec import read_records
-from fivespot.providers.sdk.overrides import Rule
 from fivespot.runtime import Key, Resource
+from fivespot.verdicts.override_spec import read_records
+from fivespot.verdicts.overrides import Rule
 
 
 def stored_rule(schedule: Schedule, others: Sequence[Mapping[str, Any]], now: datetime) -> Rule | None:

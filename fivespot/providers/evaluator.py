@@ -10,8 +10,8 @@ from typing import Any, Final, TypeAlias
 
 from fivespot.providers.sdk import Context, Provider, Verdict
 from fivespot.providers.sdk.decider import Decider, DecisionFailure, asks_each_minute
-from fivespot.providers.sdk.overrides import Rule
 from fivespot.schedule.work import SliceOver, work_slice
+from fivespot.verdicts.overrides import Rule
 
 Timer: TypeAlias = Callable[[], AbstractContextManager[object]]
 """Is entered around each piece of work, and raises an error of its own to give up."""

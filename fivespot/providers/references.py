@@ -13,8 +13,8 @@ from fivespot.contract import PROVIDER_NOT_READY, STATUS_ACTIVE_MISSING, UNRESOL
 from fivespot.contract.resolution import describe_not_ready
 from fivespot.providers.registry import SHIPPED
 from fivespot.providers.sdk import UNREADABLE_PATIENCE, NoVerdict, Unreadable, Unresolved
-from fivespot.providers.sdk.verdict import PartialOutlook
 from fivespot.runtime.crd import matches
+from fivespot.verdicts.verdict import PartialOutlook
 
 LONGEST_CHAIN: Final = 8
 """The most references in a row from one schedule."""

@@ -17,11 +17,11 @@ from fivespot.forecast.simulate import Simulation, prepare_stored
 from fivespot.providers.evaluator import Evaluator
 from fivespot.providers.registry import SHIPPED
 from fivespot.providers.sdk import Almanac, Provider, Verdict
-from fivespot.providers.sdk.override_spec import read_records
-from fivespot.providers.sdk.overrides import OVERRIDDEN
 from fivespot.runtime import ConfigError
 from fivespot.schedule import load_zone
 from fivespot.ui.rows import Mark, RowOutlook, ScheduleRow, text
+from fivespot.verdicts.override_spec import read_records
+from fivespot.verdicts.overrides import OVERRIDDEN
 
 _DAYS: Final = 32
 _DAY: Final = 86_400

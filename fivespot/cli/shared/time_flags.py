@@ -15,7 +15,7 @@ from .days import read_day_and_time
 from .zones import read_typed_time, stamp
 
 if TYPE_CHECKING:  # hold and reclaim need nothing else of the SDK
-    from fivespot.providers.sdk.overrides import Until
+    from fivespot.verdicts.overrides import Until
 
 _LONGEST: Final = timedelta(days=3660)
 _FORMS: Final = (

@@ -19,7 +19,6 @@ from typing import TYPE_CHECKING, Final
 from fivespot.api.names import LABEL_CALENDAR, ProviderReason
 from fivespot.providers.calendar_notes import both_times, cause_text, skipped_around
 from fivespot.providers.sdk import Column, Context, NoVerdict, Provider, Selection, SpecError, Verdict
-from fivespot.providers.sdk.override_spec import unseen_starts
 from fivespot.providers.sdk.status import advice_text
 from fivespot.runtime import Condition
 from fivespot.runtime.objects import Selector
@@ -43,6 +42,7 @@ from fivespot.schedule.freeze.sweep import KnownFreezes, Margins, closed_source,
 from fivespot.schedule.grammar import DAY
 from fivespot.schedule.intervals import instant_at, seconds_of
 from fivespot.schedule.work import Steps, Work
+from fivespot.verdicts.override_spec import unseen_starts
 
 from .feeds import CONFIG_MAPS, feed_texts, select_events, unreadable
 from .spec import KIND, ChangeFreezeScheduleSpec

@@ -21,10 +21,10 @@ from fivespot.providers.evaluator import Evaluator
 from fivespot.providers.references import Target, section
 from fivespot.providers.registry import shipped_provider
 from fivespot.providers.sdk import Context, NoVerdict, Verdict
-from fivespot.providers.sdk.override_spec import read_records
-from fivespot.providers.sdk.verdict import NEVER
 from fivespot.providers.settings import ProviderSettings
 from fivespot.runtime.turn_budget import TURN_SECONDS
+from fivespot.verdicts.override_spec import read_records
+from fivespot.verdicts.verdict import NEVER
 
 from .composition import NO_EXCLUSIONS, Composition, Exclusions
 from .outlook import UNKNOWN, FinalSpan, Outlook, StateSpan, constant, overridden

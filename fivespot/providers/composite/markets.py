@@ -15,10 +15,10 @@ from typing import Any, Final, NamedTuple
 
 from fivespot.providers.graph import ReferenceGraph
 from fivespot.providers.references import Target, entries, section
-from fivespot.providers.sdk.override_spec import read_records
 from fivespot.providers.sdk.status import stored_instant
-from fivespot.providers.sdk.verdict import NEVER
 from fivespot.runtime.objects import rfc3339
+from fivespot.verdicts.override_spec import read_records
+from fivespot.verdicts.verdict import NEVER
 
 from .composition import Composition
 from .dependencies import Dependencies, Wanted

@@ -13,7 +13,7 @@ from typing import Final
 
 from fivespot.contract import CalendarEnd, Reference
 from fivespot.providers.sdk import Context, Resolved
-from fivespot.providers.sdk.verdict import NEVER
+from fivespot.verdicts.verdict import NEVER
 
 from .composition import Composition
 from .outlook import UNKNOWN, Outlook, StateSpan

@@ -24,8 +24,8 @@ from fivespot.contract.resolution import FAILED_BELOW
 from fivespot.providers.graph import ReferenceGraph
 from fivespot.providers.references import Target, negated_by, section
 from fivespot.providers.sdk import Context, NoVerdict, Resolved, Unreadable, Unresolved, Verdict
-from fivespot.providers.sdk.verdict import NEVER, PartialOutlook
 from fivespot.runtime.objects import parse_rfc3339
+from fivespot.verdicts.verdict import NEVER, PartialOutlook
 
 from .composition import Exclusions
 from .dependencies import Dependencies

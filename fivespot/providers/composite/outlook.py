@@ -12,8 +12,8 @@ from functools import partial
 from typing import Final, NamedTuple, TypeAlias
 
 from fivespot.providers.sdk import OverrideRecord, Verdict
-from fivespot.providers.sdk.overrides import OverrideTimeline
-from fivespot.providers.sdk.verdict import NEVER
+from fivespot.verdicts.overrides import OverrideTimeline
+from fivespot.verdicts.verdict import NEVER
 
 _STEPS: Final = 32
 """Spans that a search for the next change looks at. Members may alternate forever without changing the result."""

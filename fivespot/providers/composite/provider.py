@@ -21,9 +21,9 @@ from fivespot.providers.graph import ReferenceGraph
 from fivespot.providers.inherited import inherited_warnings
 from fivespot.providers.references import Target, no_verdict
 from fivespot.providers.sdk import SCHEDULES, Context, NoVerdict, Provider, Resolved, Unreadable, Unresolved, Verdict
-from fivespot.providers.sdk.verdict import NEVER, PartialOutlook
 from fivespot.providers.settings import ProviderSettings
 from fivespot.runtime.objects import Condition, Key, rfc3339
+from fivespot.verdicts.verdict import NEVER, PartialOutlook
 
 from .composition import Clause, CompositeEvaluation, Composition
 from .dependencies import Dependencies

@@ -19,6 +19,8 @@ from fivespot.runtime import Client, Condition, Key, ManagerContext, Resource, S
 from fivespot.runtime.crd import Cel, Column
 from fivespot.runtime.resources import CONFIG_MAPS, SECRETS
 from fivespot.runtime.telemetry import EventNote
+from fivespot.verdicts.overrides import OVERRIDDEN, Override, OverrideOutcome, OverrideRecord, apply_overrides
+from fivespot.verdicts.verdict import NoVerdict, SpecError, Verdict
 
 from .almanac import Almanac
 from .context import SCHEDULES, Context, Index, Poller, Selection
@@ -26,11 +28,9 @@ from .controller import build_controller
 from .definition import Provider
 from .entrypoint import run
 from .hysteresis import Dwell, dwell, hysteresis
-from .overrides import OVERRIDDEN, Override, OverrideOutcome, OverrideRecord, apply_overrides
 from .rbac import rbac_manifests, rbac_rules
 from .spec_types import Instant
 from .status import DECISION_FAILED, INVALID_SPEC, broken_status
-from .verdict import NoVerdict, SpecError, Verdict
 
 __all__ = [
     "CONFIG_MAPS",

@@ -8,9 +8,8 @@ from dataclasses import replace
 from fivespot.api.names import ConditionType
 from fivespot.runtime import Condition
 from fivespot.runtime.objects import rfc3339
-
-from .overrides import OverrideRecord
-from .verdict import Verdict
+from fivespot.verdicts.overrides import OverrideRecord
+from fivespot.verdicts.verdict import Verdict
 
 
 def with_calendar_end(verdict: Verdict, records: Iterable[OverrideRecord]) -> Verdict:

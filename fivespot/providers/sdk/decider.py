@@ -24,15 +24,15 @@ from fivespot.runtime._redaction import redact
 from fivespot.runtime.blocking_calls import HungCallError, HungCallGuard, advice_on_threads
 from fivespot.runtime.telemetry import EventNote
 from fivespot.runtime.telemetry.logs import error_text, traceback_text
+from fivespot.verdicts.override_spec import read_overrides
+from fivespot.verdicts.overrides import Override, Rule
+from fivespot.verdicts.verdict import NOTHING_KNOWN, NoVerdict, PartialOutlook, SpecError, Verdict
 
 from .almanac import Almanac
 from .context import Context
 from .definition import Provider
 from .long_decisions import SlotTaken
-from .override_spec import read_overrides
-from .overrides import Override, Rule
 from .status import DECISION_FAILED, INVALID_SPEC
-from .verdict import NOTHING_KNOWN, NoVerdict, PartialOutlook, SpecError, Verdict
 
 DECISION_TIMED_OUT: Final = "DecisionTimedOut"
 

@@ -17,11 +17,11 @@ from fivespot.api.types import ScheduleStatus
 from fivespot.providers.shipped import SHIPPED
 from fivespot.runtime import Key, Resource
 from fivespot.runtime.crd import Column
+from fivespot.verdicts.verdict import Verdict
 
 from .almanac import Almanac
 from .context import SCHEDULES, Context, Poller, Readable
 from .schema import Kind, kind_definition, spec_model
-from .verdict import Verdict
 
 if TYPE_CHECKING:
     from fivespot.runtime import ManagerContext

@@ -17,9 +17,9 @@ from fivespot.runtime._explain import MisuseError
 from fivespot.runtime.cache.dynamic_informers import DynamicInformers
 from fivespot.runtime.objects import KindState, KindUnknown, Selector
 from fivespot.runtime.reconcile.dependency_index import Dependency, DependencyIndex
+from fivespot.verdicts.verdict import NoVerdict
 
 from .context import SCHEDULES, DependencyReader, Index, NoDependencies, Poller, Readable, Schedules, Selection
-from .verdict import NoVerdict
 
 UNREADABLE: Final = "Unreadable"
 """Reason of a Ready that is Unknown because an object that a decision reads cannot be read."""

@@ -11,8 +11,7 @@ from typing import Final
 from fivespot.runtime import EventRecorder, Object, ObjectRef, Resource
 from fivespot.runtime.objects import field_writer, parse_rfc3339, replace
 from fivespot.runtime.telemetry import EventNote
-
-from .overrides import OVERRIDE_STARTED
+from fivespot.verdicts.overrides import OVERRIDE_STARTED
 
 _BACKLOG: Final = 4096
 """The most events that are queued while statuses are written."""

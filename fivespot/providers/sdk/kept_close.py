@@ -17,11 +17,11 @@ from typing import Any, Final, NamedTuple
 from fivespot.contract.provider import CLOSE_CERTAIN
 from fivespot.runtime import Condition
 from fivespot.runtime.objects import rfc3339
+from fivespot.verdicts.overrides import OverrideRecord
+from fivespot.verdicts.verdict import NEVER, NOTHING_KNOWN, PartialOutlook, Verdict
 
 from .decider import DecisionFailure
-from .overrides import OverrideRecord
 from .status import stored_active, stored_instant, stored_since
-from .verdict import NEVER, NOTHING_KNOWN, PartialOutlook, Verdict
 
 _STEPS: Final = 64
 _SECOND: Final = timedelta(seconds=1)

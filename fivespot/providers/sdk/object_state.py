@@ -8,9 +8,9 @@ from typing import Final
 
 from fivespot.runtime.status_writer import StatusRecord
 from fivespot.runtime.telemetry import EventNote
+from fivespot.verdicts.verdict import Verdict
 
 from .decider import PreparedSpec
-from .verdict import Verdict
 
 DECISION_SECONDS: Final = 60.0
 """Seconds for which a decision is reused by later reconciliations, as after a write by somebody else."""

@@ -17,11 +17,11 @@ from fivespot.runtime._explain import MisuseError
 from fivespot.runtime._redaction import SecretsRead, redact, secrets_read
 from fivespot.runtime.backoff import Backoff
 from fivespot.runtime.telemetry.logs import traceback_text
+from fivespot.verdicts.verdict import NOTHING_KNOWN, Verdict
 
 from .context import Poller
 from .decider import DecisionFailure, failure_of
 from .status import DECISION_FAILED
-from .verdict import NOTHING_KNOWN, Verdict
 
 _RESTARTS: Final = Backoff(base=1.0, cap=60.0)
 _PROBATION: Final = 30.0

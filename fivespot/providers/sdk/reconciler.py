@@ -32,14 +32,15 @@ from fivespot.runtime.objects import decode, members, parse_rfc3339
 from fivespot.runtime.telemetry.logs import error_text, traceback_text
 from fivespot.runtime.turn_budget import TurnBudget
 from fivespot.schedule.work import SliceOver, work_slice
+from fivespot.verdicts.override_spec import read_records
+from fivespot.verdicts.overrides import OverrideOutcome, apply_overrides
+from fivespot.verdicts.verdict import NOTHING_KNOWN, Verdict
 
 from .context import Context, NoDependencies
 from .decider import Decider, DecisionFailure, PreparedSpec, failure_of
 from .definition import Provider
 from .dependencies import Dependencies
 from .object_state import Decision, ObjectState
-from .override_spec import read_records
-from .overrides import OverrideOutcome, apply_overrides
 from .polling import Polling
 from .reporter import ScheduleReporter
 from .requeue_delays import RequeueDelays
@@ -51,7 +52,6 @@ from .status import (
     stored_overridden,
     stored_since,
 )
-from .verdict import NOTHING_KNOWN, Verdict
 from .withdrawal import Withdrawal
 
 _ITERATION_BYTES: Final = 65_536

@@ -23,6 +23,8 @@ from fivespot.runtime.errors import StaleReadError
 from fivespot.runtime.objects import rfc3339
 from fivespot.runtime.status_writer import StatusRules, StatusWriter, Written
 from fivespot.runtime.telemetry import EventNote
+from fivespot.verdicts.overrides import OverrideOutcome
+from fivespot.verdicts.verdict import NOTHING_KNOWN, Verdict
 
 from .calendar_end import with_calendar_end
 from .decider import DecisionFailure, PreparedSpec, asks_each_minute
@@ -30,7 +32,6 @@ from .definition import Provider
 from .events import ScheduleEvents, with_setter, with_switch
 from .kept_close import kept_close, with_kept_close
 from .object_state import ObjectState
-from .overrides import OverrideOutcome
 from .status import (
     OVERRIDE_HELD,
     SPEC_WARNINGS,
@@ -43,7 +44,6 @@ from .status import (
     summary,
     with_conditions,
 )
-from .verdict import NOTHING_KNOWN, Verdict
 
 _MESSAGE_INTERVAL: Final = 300.0
 """Seconds between writes that change nothing but a message, such as one with a measured value."""

@@ -7,11 +7,11 @@ from typing import Final
 
 from fivespot.runtime import Clock, Random
 from fivespot.runtime.workqueue import Backoff
+from fivespot.verdicts.overrides import OverrideOutcome
+from fivespot.verdicts.verdict import Verdict
 
 from .decider import DecisionFailure
 from .object_state import ObjectState
-from .overrides import OverrideOutcome
-from .verdict import Verdict
 
 LONGEST_SLEEP: Final = 43_200.0
 """Seconds after which even an idle schedule is decided again. A change of the wall clock is noticed elsewhere; this is

@@ -9,10 +9,9 @@ from typing import Annotated, Any, Final, Optional
 from pydantic import BaseModel, Field, create_model
 
 from fivespot.api.names import LABEL_CLUSTERCTL, LABEL_CLUSTERCTL_MOVE, PROVIDER_GROUP
+from fivespot.api.overrides import Overrides, OverrideStatuses
 from fivespot.api.types import UNOBSERVED_STATUS, ApiModel, ScheduleStatus
 from fivespot.runtime.crd import Column, CrdVersion, crd
-
-from .override_spec import Overrides, OverrideStatuses
 
 _READY: Final = '.status.conditions[?(@.type=="Ready")]'
 

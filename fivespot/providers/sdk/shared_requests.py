@@ -25,11 +25,11 @@ from fivespot.runtime.blocking_calls import advice_on_threads
 from fivespot.runtime.overrun import OverrunWatch
 from fivespot.runtime.telemetry.logs import traceback_text
 from fivespot.runtime.thread_pool import Caller, ThreadBound, current_caller
+from fivespot.verdicts.verdict import NoVerdict
 
 from .decider import DECISION_TIMED_OUT, PROVIDER_ERRORS
 from .definition import Provider
 from .requeue_delays import LONGEST_SLEEP
-from .verdict import NoVerdict
 
 _POLLS_OF_TRUST: Final = 3
 _JITTER: Final = 0.1

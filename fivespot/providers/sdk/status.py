@@ -16,10 +16,16 @@ from fivespot.contract import clean
 from fivespot.contract.provider import CLOSE_CERTAIN
 from fivespot.runtime import Condition, find_condition, merge_diff, set_conditions
 from fivespot.runtime.objects import parse_rfc3339, rfc3339
-
-from .override_spec import read_records, write_records
-from .overrides import OVERRIDDEN, Override, OverrideOutcome, OverrideRecord, OverrideState, starts_unseen
-from .verdict import Verdict
+from fivespot.verdicts.override_spec import read_records, write_records
+from fivespot.verdicts.overrides import (
+    OVERRIDDEN,
+    Override,
+    OverrideOutcome,
+    OverrideRecord,
+    OverrideState,
+    starts_unseen,
+)
+from fivespot.verdicts.verdict import Verdict
 
 INVALID_SPEC: Final = "InvalidSpec"
 DECISION_FAILED: Final = "DecisionFailed"

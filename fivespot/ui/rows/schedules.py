@@ -8,9 +8,9 @@ import msgspec
 
 from fivespot.contract import Resolved, clean, cut_provider, read_provider
 from fivespot.lending.status import StatedCondition, Status, items_at, text_at
-from fivespot.providers.sdk.overrides import OVERRIDDEN
 from fivespot.runtime import Key, Object, Projection
 from fivespot.runtime.objects import UNDECODABLE
+from fivespot.verdicts.overrides import OVERRIDDEN
 from fivespot.views.schedule_warnings import warnings_for_machines
 from fivespot.views.summaries import summarize_schedule
 

@@ -24,14 +24,14 @@ from fivespot.providers.registry import SHIPPED, shipped_provider
 from fivespot.providers.sdk import Context, Verdict
 from fivespot.providers.sdk.context import Index, NoDependencies
 from fivespot.providers.sdk.decider import Decider
-from fivespot.providers.sdk.override_spec import read_records, write_records
-from fivespot.providers.sdk.overrides import Override, apply_overrides
 from fivespot.providers.sdk.status import DECISION_FAILED, INVALID_SPEC
 from fivespot.runtime.client.kubeconfig import load_kubeconfig
 from fivespot.runtime.clock import InlineOffload
 from fivespot.runtime.errors import ConfigError, ProtocolError
 from fivespot.runtime.manager.lease import claim, read_lease
 from fivespot.runtime.objects import UNDECODABLE, Key, Object, Resource
+from fivespot.verdicts.override_spec import read_records, write_records
+from fivespot.verdicts.overrides import Override, apply_overrides
 
 from . import wire_targets
 from .wire_targets import NOW, reference_json

@@ -7,12 +7,12 @@ from typing import Any
 import pytest
 
 from fivespot.api import InvalidObject, validate
+from fivespot.api.overrides import OverrideEntry
 from fivespot.apiserver.schema.cel_rules import check_rules
 from fivespot.apiserver.schema.node import compile_schema
 from fivespot.providers.capitalmarkets.spec import CapitalMarketsScheduleSpec
 from fivespot.providers.changefreeze.spec import ChangeFreezeScheduleSpec
 from fivespot.providers.manual.provider import ManualScheduleSpec
-from fivespot.providers.sdk.override_spec import OverrideEntry
 from fivespot.providers.timebased.spec import TimeBasedSpotScheduleSpec
 from fivespot.runtime.crd import structural_schema
 from fivespot.schedule import zone_names

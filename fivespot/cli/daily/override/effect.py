@@ -15,8 +15,8 @@ from typing import Final, NamedTuple
 
 from fivespot.forecast.lending import Window
 from fivespot.providers.sdk import Override, OverrideRecord, Verdict, apply_overrides
-from fivespot.providers.sdk.overrides import OverrideTimeline, Stretch
 from fivespot.schedule import Zone
+from fivespot.verdicts.overrides import OverrideTimeline, Stretch
 from fivespot.views.wall_clock import local
 
 from .schedule import LiveSchedule, verdict_at

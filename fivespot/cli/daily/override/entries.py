@@ -7,9 +7,9 @@ from collections.abc import Collection, Mapping
 from datetime import datetime
 from typing import Any, Final
 
+from fivespot.api.overrides import MAX_OVERRIDES
 from fivespot.lending.status import items_at, read_instant, text_at, value_at
 from fivespot.providers.sdk import Override
-from fivespot.providers.sdk.override_spec import MAX_OVERRIDES
 from fivespot.runtime import Client, ConfigError, ConflictError, InvalidError, NotFoundError, json_patch
 from fivespot.runtime.errors import BadRequestError
 from fivespot.runtime.objects import rfc3339

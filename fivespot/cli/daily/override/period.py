@@ -7,8 +7,8 @@ from datetime import datetime
 from fivespot.cli.shared.time_flags import passed_start, read_duration, read_from, read_until
 from fivespot.cli.shared.zones import stamp
 from fivespot.providers.sdk import Override
-from fivespot.providers.sdk.overrides import OverrideState, Until
 from fivespot.schedule import Zone
+from fivespot.verdicts.overrides import OverrideState, Until
 from fivespot.views.wall_clock import local
 
 from .schedule import LiveSchedule

@@ -9,6 +9,7 @@ from typing import Any, Final
 
 from fivespot.api import InvalidObject, validate
 from fivespot.api.names import ProviderReason
+from fivespot.api.overrides import OverrideEntry
 from fivespot.contract import clean
 from fivespot.forecast.schedules import Schedule
 from fivespot.forecast.stored import stored_rule
@@ -17,11 +18,11 @@ from fivespot.lending.status import items_at
 from fivespot.providers.references import section
 from fivespot.providers.registry import SHIPPED
 from fivespot.providers.sdk import NoVerdict, Override, OverrideRecord, Verdict
-from fivespot.providers.sdk.override_spec import OverrideEntry, read_overrides, read_records
-from fivespot.providers.sdk.overrides import OverrideState
 from fivespot.providers.sdk.status import INVALID_SPEC
 from fivespot.runtime import Client, ConfigError, Key, NotFoundError, Resource, find_condition
 from fivespot.runtime.objects import parse_rfc3339
+from fivespot.verdicts.override_spec import read_overrides, read_records
+from fivespot.verdicts.overrides import OverrideState
 
 _DERIVED: Final = ("CompositeSchedule", "ManualSchedule", "MirroredSchedule")
 """Kinds that may change before the time that they announce, because a switch or a query below them does."""

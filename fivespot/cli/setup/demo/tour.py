@@ -12,8 +12,8 @@ from typing import Final
 
 from fivespot.cli.shared.board.model import Board
 from fivespot.lending.kinds import ScheduleId
-from fivespot.providers.sdk.overrides import OVERRIDDEN
 from fivespot.runtime import Key
+from fivespot.verdicts.overrides import OVERRIDDEN
 
 from .sample import MARKET, NAMESPACE, Chapter
 

@@ -12,7 +12,7 @@ from datetime import UTC, datetime
 from difflib import get_close_matches
 from typing import Final, TypeAlias
 
-from fivespot.providers.sdk.override_spec import FOREVER
+from fivespot.api.overrides import FOREVER
 from fivespot.runtime.objects import rfc3339
 from fivespot.schedule.civil import FAR
 from fivespot.schedule.intervals import merge, subtract

@@ -15,7 +15,7 @@ from fivespot.providers.composite.lookahead import Lookahead, Specs
 from fivespot.providers.composite.outlook import Outlook, StateSpan, announced, constant, verdict_at
 from fivespot.providers.references import Target
 from fivespot.providers.sdk import NoVerdict
-from fivespot.providers.sdk.verdict import NEVER
+from fivespot.verdicts.verdict import NEVER
 from support.schedule_kinds import HOURS, daily
 
 START, HOUR = datetime(2026, 1, 5, tzinfo=UTC), timedelta(hours=1)

@@ -9,9 +9,9 @@ import pytest
 from fivespot.providers.sdk import OverrideRecord, Verdict
 from fivespot.providers.sdk.decider import DecisionFailure
 from fivespot.providers.sdk.kept_close import NOTHING_KNOWN, Close, kept_close, with_kept_close
-from fivespot.providers.sdk.overrides import OverrideState
 from fivespot.providers.sdk.status import decided_status
-from fivespot.providers.sdk.verdict import NEVER, PartialOutlook
+from fivespot.verdicts.overrides import OverrideState
+from fivespot.verdicts.verdict import NEVER, PartialOutlook
 
 from .stage import START, at
 
