@@ -354,6 +354,19 @@ class CapacityCondition(StrEnum):
     HANDBACK_COMPLETE = "HandbackComplete"
     HOST_GOVERNANCE_CONFLICT = "HostGovernanceConflict"
     SIZE_KEPT = "SizeKept"
+    PEAKS_RESOLVED = "PeaksResolved"
+
+
+class SizeCause(StrEnum):
+    """`status.size.cause` of a ScheduledCapacity."""
+
+    SCHEDULE = "Schedule"
+    OVERRIDE = "Override"
+    PEAK = "Peak"
+    PEAK_UNKNOWN = "PeakUnknown"
+    DISABLED = "Disabled"
+    KILL_SWITCH = "KillSwitch"
+    NODE_IN_USE = "NodeInUse"
 
 
 class CapacityReason(StrEnum):
@@ -378,3 +391,5 @@ class CapacityReason(StrEnum):
     NO_REPLICAS = "NoReplicas"
     REPLICAS_SHARED = "ReplicasShared"
     REPLICAS_NOT_SHARED = "ReplicasNotShared"
+    REPLICAS_NOT_DECLARED = "ReplicasNotDeclared"
+    PEAK_OVERDUE = "PeakOverdue"

@@ -2,12 +2,13 @@
 
 from __future__ import annotations
 
-from typing import Annotated, Any, Final
+from typing import Annotated, Any, ClassVar, Final
 
 from pydantic import Field
 
 from fivespot.api.history import StatusHistory
 from fivespot.api.names import CLUSTER_API_GROUP, GROUP, LABEL_CLUSTERCTL, LABEL_CLUSTERCTL_MOVE_HIERARCHY
+from fivespot.api.overrides import MAX_OVERRIDES, OverrideEntry, OverrideStatuses
 from fivespot.api.scheduledmachine import ObjectReference, ScheduleReference, SpotScheduleStatus
 from fivespot.api.types import (
     DNS_SUBDOMAIN_PATTERN,
@@ -16,12 +17,15 @@ from fivespot.api.types import (
     ApiModel,
     Conditions,
     Duration,
+    Instant,
     Timestamp,
 )
-from fivespot.runtime.crd import Cel, Column, CrdVersion, crd, matches, preserve_unknown_fields
+from fivespot.runtime.crd import Cel, Column, CrdVersion, crd, list_map, matches, preserve_unknown_fields
 from fivespot.runtime.objects import Resource
 
 SCHEDULED_CAPACITIES: Final = Resource(GROUP, "v1alpha1", "scheduledcapacities", "ScheduledCapacity")
+
+MAX_PEAKS: Final = 8
 
 _SEGMENT: Final = "[a-z][A-Za-z0-9]*"
 _IMMUTABLE: Final = Cel("self == oldSelf", "the target is immutable; create another ScheduledCapacity")
@@ -60,6 +64,25 @@ class Range(ApiModel):
     """The greatest number of replicas."""
 
 
+class Peak(ApiModel):
+    """A greater size for the times at which another schedule is active too."""
+
+    RULES = (
+        Cel(
+            "has(self.value) != has(self.range)",
+            "set either value or range",
+            check=lambda peak: (peak.value is None) != (peak.range is None),
+        ),
+    )
+
+    schedule: ScheduleReference
+    """The schedule of the peak, in the same namespace."""
+    value: Annotated[int, Field(ge=1, le=1_000_000)] | None = None
+    """With activeValue: the number during the peak."""
+    range: Range | None = None
+    """With activeRange: the autoscaler's range during the peak."""
+
+
 class Capacity(ApiModel):
     """The number that follows the schedule: values, or ranges for a target under cluster-autoscaler."""
 
@@ -81,6 +104,11 @@ class Capacity(ApiModel):
             "the inactive capacity must not exceed the active one, because the kill switch sets it; to invert a "
             "schedule, use a CompositeSchedule with not",
         ),
+        Cel(
+            "!has(self.peaks) || self.peaks.all(peak, has(peak.range) == has(self.activeRange))",
+            "give each of the peaks a value beside activeValue, and a range beside activeRange",
+            check=lambda c: all((peak.range is None) == (c.active_range is None) for peak in c.peaks or ()),
+        ),
     )
 
     field: (
@@ -100,6 +128,20 @@ class Capacity(ApiModel):
     """The autoscaler's range while the schedule is active. Replicas outside of it are moved to its nearer end."""
     inactive_range: Range | None = None
     """The autoscaler's range at all other times."""
+    peaks: Annotated[list[Peak], Field(max_length=MAX_PEAKS)] | None = None
+    """With scaleTargetRef: greater sizes. While the active capacity is wanted, the greatest of it and the active peaks
+    counts; of ranges, the greatest min and the greatest max."""
+
+
+class CapacityOverride(OverrideEntry):
+    """A person's decision for a limited time, which takes precedence over the schedule of this capacity alone."""
+
+    EXAMPLE: ClassVar[str] = '{name: release-night, active: true, until: "2027-01-31T23:00:00Z"}'
+
+    active: bool
+    """Whether the active capacity is wanted while it holds."""
+    until: Instant
+    """End, such as 2027-01-31T23:00:00Z."""
 
 
 class CapacityHandback(ApiModel):
@@ -139,6 +181,11 @@ class ScheduledCapacitySpec(ApiModel):
             "capacity.inactiveValue needs scaleTargetRef: that of an owned target is 0",
         ),
         Cel(
+            "has(self.scaleTargetRef) || !has(self.capacity.peaks)",
+            "capacity.peaks needs scaleTargetRef",
+            check=lambda spec: spec.scale_target_ref is not None or spec.capacity.peaks is None,
+        ),
+        Cel(
             "!has(self.capacity.activeRange)"
             f" || (has(self.scaleTargetRef) && self.scaleTargetRef.apiVersion.startsWith('{CLUSTER_API_GROUP}/'))",
             f"ranges need a scaleTargetRef of the group {CLUSTER_API_GROUP}, whose annotations the autoscaler reads",
@@ -161,6 +208,9 @@ class ScheduledCapacitySpec(ApiModel):
     """With target: the object's spec. A value at capacity.field is replaced."""
     capacity: Capacity
     """The active and the inactive capacity."""
+    overrides: Annotated[list[CapacityOverride], Field(max_length=MAX_OVERRIDES), list_map("name")] | None = None
+    """Decisions by hand, as fivespot override writes them. Of those that have started and not ended, the one that
+    started last decides in place of the schedule. The kill switch and enabled: false outrank them."""
     handback: CapacityHandback | None = None
     """How to tell that the capacity is back."""
     ready_timeout: Duration | None = None
@@ -171,7 +221,7 @@ class ScheduledCapacitySpec(ApiModel):
 
 
 class ReplicaHistory(ApiModel):
-    """The time for which replicas were ready while the capacity was lent."""
+    """The time for which replicas were ready, and the time that was saved."""
 
     since: Timestamp | None = None
     """Beginning of the time that the months do not include yet."""
@@ -179,13 +229,41 @@ class ReplicaHistory(ApiModel):
     """The replicas that have been ready since then."""
     months: str | None = None
     """Up to 13 months in UTC, one a line: the month, and the seconds of all replicas together."""
+    saving: int | None = None
+    """The replicas that have been saved since then: those of the active capacity that do not exist, while it is not
+    wanted."""
+    saved: str | None = None
+    """As months, for the replicas that were saved."""
 
 
 class CapacityHistory(StatusHistory):
     """The last periods and monthly totals, in at most 8 kB."""
 
     replicas: ReplicaHistory | None = None
-    """The time for which replicas were ready while the capacity was lent."""
+    """The time for which replicas were ready, and the time that was saved."""
+
+
+class SizeStatus(ApiModel):
+    """A size that is wanted, and its cause."""
+
+    min: int | None = None
+    """The least number of replicas."""
+    max: int | None = None
+    """The greatest number of replicas. It differs from min only with ranges."""
+    cause: str | None = None
+    """Schedule, Override, Peak, Disabled, KillSwitch, NodeInUse (see spec.nodeName), or PeakUnknown: the size is kept
+    because it is not known whether a peak is active."""
+    name: str | None = None
+    """The name of that schedule or override, or of the peak's schedule."""
+
+
+class NextSizeStatus(SizeStatus):
+    """The next change of the size, by what the schedules announce."""
+
+    time: Timestamp | None = None
+    """Time of the change."""
+    tentative: bool | None = None
+    """True if it depends on something that no schedule has announced yet."""
 
 
 class ScheduledCapacityStatus(ApiModel):
@@ -198,7 +276,11 @@ class ScheduledCapacityStatus(ApiModel):
     conditions: Conditions | None = None
     """Ready: in the desired state. TargetResolved: the target can be used. CapacityWritten: it has the wanted number.
     HandbackComplete: nothing above the inactive capacity is in use. SizeKept: replicas can be removed from the manifest
-    of the target's other writer."""
+    of the target's other writer. PeaksResolved: each peak follows its schedule."""
+    size: SizeStatus | None = None
+    """The size that is wanted now. Absent until the schedule has given a verdict."""
+    next_size: NextSizeStatus | None = None
+    """The next change of the size. Absent if none is announced, or the target would not follow it."""
     ready: bool | None = None
     """Whether the phase is Active."""
     written_value: int | None = None
@@ -215,7 +297,7 @@ class ScheduledCapacityStatus(ApiModel):
     observed_drained_value: int | None = None
     """What is in use: the value at handback.drainedPath, or the replicas that the target's scale reports."""
     ready_replicas: int | None = None
-    """With scaleTargetRef: the target's status.readyReplicas."""
+    """With scaleTargetRef: the target's status.readyReplicas. Of a MachinePool, only those with a Node count."""
     start_requested_time: Timestamp | None = None
     """Time from which the active capacity has been wanted and not ready."""
     announced_close: Timestamp | None = None
@@ -227,6 +309,10 @@ class ScheduledCapacityStatus(ApiModel):
     """The metadata.generation that this status was computed for."""
     spot_schedule: SpotScheduleStatus | None = None
     """The schedule's verdict."""
+    peaks: list[SpotScheduleStatus] | None = None
+    """The verdict of each peak's schedule."""
+    overrides: OverrideStatuses | None = None
+    """The state of each override."""
     history: CapacityHistory | None = None
     """The last periods of the active capacity, and monthly totals."""
 
@@ -252,6 +338,9 @@ COLUMNS: Final = (
     Column("Node", "string", ".spec.nodeName"),
     Column("Age", "date", ".metadata.creationTimestamp"),
     Column("ScheduleName", "string", ".spec.schedule.name"),
+    Column("TargetName", "string", ".status.targetRef.name"),
+    Column("Replicas", "integer", ".status.observedDrainedValue"),
+    Column("Ready", "integer", ".status.readyReplicas"),
     Column("Message", "string", ".status.message", priority=1),
 )
 

@@ -6,7 +6,7 @@ As in the rest of the history, a change is counted by the write that records it,
 from __future__ import annotations
 
 from datetime import UTC, datetime, timedelta
-from typing import Annotated, Any, Final
+from typing import Annotated, Any, Final, NamedTuple, TypeAlias
 
 import msgspec
 
@@ -16,21 +16,45 @@ _LARGEST: Final = 10**15 - 1
 _MONTH: Final = r"[0-9]{4}-(?:0[1-9]|1[0-2]) [0-9]{1,15}\n"
 
 
+_Months: TypeAlias = Annotated[str, msgspec.Meta(pattern=rf"\A(?:{_MONTH}){{0,{MONTHS}}}\Z")]
+
+
+class Replicas(NamedTuple):
+    """The replicas that are ready, and those of the active capacity that do not exist while it is not wanted."""
+
+    ready: int = 0
+    saving: int = 0
+
+
 class ReplicaTime(msgspec.Struct, frozen=True, omit_defaults=True):
     """A stored record.
 
     :param ready: the replicas that have been ready from ``since`` on, which ``months`` does not include yet.
+    :param saving: the same for the replicas that are saved, and ``saved``. Releases up to 0.11 stored neither.
     """
 
     since: Annotated[datetime, msgspec.Meta(tz=True)]
     ready: Annotated[int, msgspec.Meta(ge=0)] = 0
-    months: Annotated[str, msgspec.Meta(pattern=rf"\A(?:{_MONTH}){{0,{MONTHS}}}\Z")] = ""
+    months: _Months = ""
+    saving: Annotated[int, msgspec.Meta(ge=0)] = 0
+    saved: _Months = ""
+
+    @property
+    def replicas(self) -> Replicas:
+        return Replicas(self.ready, self.saving)
 
     def seconds(self, now: datetime) -> dict[str, int]:
-        """Return the seconds of all replicas by month in UTC, up to ``now``."""
-        found = {line[:7]: int(line[8:]) for line in self.months.splitlines()}
-        for month, seconds in seconds_by_month(self.since, now.astimezone(UTC)) if self.ready else ():
-            found[month] = min(found.get(month, 0) + self.ready * seconds, _LARGEST)
+        """Return the seconds of all ready replicas by month in UTC, up to ``now``."""
+        return self._by_month(self.months, self.ready, now)
+
+    def saved_seconds(self, now: datetime) -> dict[str, int]:
+        """Return the seconds of all saved replicas by month in UTC, up to ``now``."""
+        return self._by_month(self.saved, self.saving, now)
+
+    def _by_month(self, months: str, replicas: int, now: datetime) -> dict[str, int]:
+        found = {line[:7]: int(line[8:]) for line in months.splitlines()}
+        for month, seconds in seconds_by_month(self.since, now.astimezone(UTC)) if replicas else ():
+            found[month] = min(found.get(month, 0) + replicas * seconds, _LARGEST)
         return found
 
 
@@ -43,13 +67,17 @@ def read_replica_time(history: object) -> ReplicaTime | None:
     return found if found.since.tzinfo is UTC else None
 
 
-def advance_replica_time(stored: ReplicaTime | None, ready: int | None, now: datetime) -> dict[str, Any]:
-    """Return the next value of the field. It stays as stored while ``ready`` is unchanged or unknown (None)."""
+def advance_replica_time(stored: ReplicaTime | None, replicas: Replicas | None, now: datetime) -> dict[str, Any]:
+    """Return the next value of the field. It stays as stored while ``replicas`` are unchanged or unknown (None)."""
     now = now.astimezone(UTC).replace(microsecond=0)
     if stored is None or stored.since - now > timedelta(days=31):
         stored = ReplicaTime(now)
-    if ready is not None and ready != stored.ready:
-        months = sorted(stored.seconds(now).items())[-MONTHS:]
-        stored = ReplicaTime(max(now, stored.since), ready, "".join(f"{month} {each}\n" for month, each in months))
+    if replicas is not None and replicas != stored.replicas:
+        months, saved = _lines(stored.seconds(now)), _lines(stored.saved_seconds(now))
+        stored = ReplicaTime(max(now, stored.since), replicas.ready, months, replicas.saving, saved)
     result: dict[str, Any] = msgspec.to_builtins(stored)
     return result
+
+
+def _lines(seconds: dict[str, int]) -> str:
+    return "".join(f"{month} {each}\n" for month, each in sorted(seconds.items())[-MONTHS:])

@@ -67,6 +67,7 @@ class Facts(msgspec.Struct, frozen=True, gc=False, kw_only=True):
     :param next_change: the start or end of a window that its schedule announces.
     :param brief: its window ends now, and it was ready for under a tenth of it.
     :param in_parts: it can be of use without being ready, as a capacity that has some of its replicas.
+    :param idle: nothing runs, as in an autoscaler's range from 0. If it is ready even so, that time does not count.
     """
 
     now: datetime
@@ -94,6 +95,7 @@ class Facts(msgspec.Struct, frozen=True, gc=False, kw_only=True):
     next_change: datetime | None = None
     brief: bool = False
     in_parts: bool = False
+    idle: bool = False
 
 
 def advance(stored: object, facts: Facts) -> dict[str, Any]:
@@ -181,6 +183,10 @@ class _Update:
         facts = self._facts
         # What is still leaving when a period begins belongs to the one before.
         ready = facts.ready and not (facts.leaving and self._wanted and period.ready is None)
+        if ready and facts.idle:
+            if period.ready is None:
+                period.ready = period.ready_until = self._now
+            ready = False
         if ready is None or ready == (period.ready_since is not None):
             return
         # After an outage only the Machine knows when it changed. Its clock is believed between the last record and now.

@@ -69,6 +69,7 @@ class Code(StrEnum):
     START_MISSED = "StartMissed"
     UNKNOWN_FIELDS = "UnknownFields"
     HOST_WARNINGS = "HostWarnings"
+    PEAK_UNRESOLVED = "PeakUnresolved"
     HELD = "Held"
     PENDING = "Pending"
 
@@ -80,6 +81,7 @@ _SEVERITY: Final = {
     Code.START_MISSED: Severity.WARNING,
     Code.UNKNOWN_FIELDS: Severity.WARNING,
     Code.HOST_WARNINGS: Severity.WARNING,
+    Code.PEAK_UNRESOLVED: Severity.WARNING,
     Code.HELD: Severity.NOTE,
     Code.PENDING: Severity.NOTE,
 }
@@ -140,6 +142,8 @@ def problems_of(status: Status) -> Iterator[Problem]:
         yield _from(Code.START_MISSED, missed)
     if dropped:
         yield _from(Code.UNKNOWN_FIELDS, launch)
+    if (peaks := status.condition(CapacityCondition.PEAKS_RESOLVED)).is_false:
+        yield _from(Code.PEAK_UNRESOLVED, peaks)
     yield from _waits(status)
 
 

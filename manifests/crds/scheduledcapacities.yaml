@@ -202,6 +202,76 @@ spec:
                     x-kubernetes-validations:
                     - message: min must not exceed max
                       rule: self.min <= self.max
+                  peaks:
+                    description: 'With scaleTargetRef: greater sizes. While the active capacity is wanted, the greatest
+                      of it and the active peaks counts; of ranges, the greatest min and the greatest max.'
+                    type: array
+                    items:
+                      description: A greater size for the times at which another schedule is active too.
+                      type: object
+                      properties:
+                        schedule:
+                          description: The schedule of the peak, in the same namespace.
+                          type: object
+                          properties:
+                            apiVersion:
+                              description: Group and version of the schedule. The group is spotschedules.5spot.finos.org;
+                                the version is any that is served.
+                              type: string
+                              pattern: ^spotschedules\.5spot\.finos\.org/[A-Za-z0-9][A-Za-z0-9.-]*$
+                              maxLength: 253
+                              minLength: 1
+                              x-kubernetes-validations:
+                              - message: schedule.apiVersion must be of the group spotschedules.5spot.finos.org,
+                                  such as spotschedules.5spot.finos.org/v1alpha1
+                                rule: self.startsWith('spotschedules.5spot.finos.org/')
+                            kind:
+                              description: Kind of the schedule, such as TimeBasedSpotSchedule.
+                              type: string
+                              pattern: ^[A-Z][A-Za-z0-9]*$
+                              maxLength: 63
+                              minLength: 1
+                            name:
+                              description: Name of the schedule.
+                              type: string
+                              pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?([.][a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
+                              maxLength: 253
+                              minLength: 1
+                          required:
+                          - apiVersion
+                          - kind
+                          - name
+                        value:
+                          description: 'With activeValue: the number during the peak.'
+                          type: integer
+                          maximum: 1000000
+                          minimum: 1
+                        range:
+                          description: 'With activeRange: the autoscaler''s range during the peak.'
+                          type: object
+                          properties:
+                            min:
+                              description: The least number of replicas.
+                              type: integer
+                              maximum: 1000000
+                              minimum: 0
+                            max:
+                              description: The greatest number of replicas.
+                              type: integer
+                              maximum: 1000000
+                              minimum: 0
+                          required:
+                          - min
+                          - max
+                          x-kubernetes-validations:
+                          - message: min must not exceed max
+                            rule: self.min <= self.max
+                      required:
+                      - schedule
+                      x-kubernetes-validations:
+                      - message: set either value or range
+                        rule: has(self.value) != has(self.range)
+                    maxItems: 8
                 x-kubernetes-validations:
                 - message: set activeValue (and optionally inactiveValue), or else both activeRange and inactiveRange
                   rule: 'has(self.activeValue) ? !has(self.activeRange) && !has(self.inactiveRange) : has(self.activeRange)
@@ -211,6 +281,65 @@ spec:
                   rule: (!has(self.activeValue) || !has(self.inactiveValue) || self.inactiveValue <= self.activeValue)
                     && (!has(self.activeRange) || !has(self.inactiveRange) || (self.inactiveRange.min <= self.activeRange.min
                     && self.inactiveRange.max <= self.activeRange.max))
+                - message: give each of the peaks a value beside activeValue, and a range beside activeRange
+                  rule: '!has(self.peaks) || self.peaks.all(peak, has(peak.range) == has(self.activeRange))'
+              overrides:
+                description: 'Decisions by hand, as fivespot override writes them. Of those that have started and
+                  not ended, the one that started last decides in place of the schedule. The kill switch and enabled:
+                  false outrank them.'
+                type: array
+                items:
+                  description: A person's decision for a limited time, which takes precedence over the schedule
+                    of this capacity alone.
+                  type: object
+                  properties:
+                    name:
+                      description: Name of the override. Each name has one owner, so a person and a repository can
+                        have overrides of their own.
+                      type: string
+                      maxLength: 63
+                      x-kubernetes-validations:
+                      - message: must be a name of lower-case letters, digits, '-' and '.', such as release-night
+                        rule: self.matches(r'^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$')
+                    active:
+                      description: Whether the active capacity is wanted while it holds.
+                      type: boolean
+                    from:
+                      description: Start, such as 2027-01-31T06:00:00Z; by default the time at which the controller
+                        first sees it.
+                      type: string
+                      maxLength: 64
+                      x-kubernetes-validations:
+                      - message: 'must be an instant: date, time and offset of RFC 3339, such as 2027-01-31T06:00:00Z'
+                        rule: self.matches(r'^([1-8][0-9]{3}-((0[13578]|1[02])-(0[1-9]|[12][0-9]|3[01])|(0[469]|11)-(0[1-9]|[12][0-9]|30)|02-(0[1-9]|1[0-9]|2[0-8]))|([1-8][0-9](0[48]|[2468][048]|[13579][26])|([2468][048]|[1357][26])00)-02-29)[T
+                          ]([01][0-9]|2[0-3]):[0-5][0-9]:[0-5][0-9]([.][0-9]{1,9})?(Z|[+-]([01][0-9]|2[0-3]):[0-5][0-9])$')
+                    until:
+                      description: End, such as 2027-01-31T23:00:00Z.
+                      type: string
+                      maxLength: 64
+                      x-kubernetes-validations:
+                      - message: 'must be an instant: date, time and offset of RFC 3339, such as 2027-01-31T06:00:00Z'
+                        rule: self.matches(r'^([1-8][0-9]{3}-((0[13578]|1[02])-(0[1-9]|[12][0-9]|3[01])|(0[469]|11)-(0[1-9]|[12][0-9]|30)|02-(0[1-9]|1[0-9]|2[0-8]))|([1-8][0-9](0[48]|[2468][048]|[13579][26])|([2468][048]|[1357][26])00)-02-29)[T
+                          ]([01][0-9]|2[0-3]):[0-5][0-9]:[0-5][0-9]([.][0-9]{1,9})?(Z|[+-]([01][0-9]|2[0-3]):[0-5][0-9])$')
+                    reason:
+                      description: Reason for the override, for people.
+                      type: string
+                      maxLength: 256
+                  required:
+                  - name
+                  - active
+                  - until
+                  x-kubernetes-validations:
+                  - message: from must be before until
+                    rule: '!has(self.from) || !self.from.matches(''^([1-8][0-9]{3}-((0[13578]|1[02])-(0[1-9]|[12][0-9]|3[01])|(0[469]|11)-(0[1-9]|[12][0-9]|30)|02-(0[1-9]|1[0-9]|2[0-8]))|([1-8][0-9](0[48]|[2468][048]|[13579][26])|([2468][048]|[1357][26])00)-02-29)[T
+                      ]([01][0-9]|2[0-3]):[0-5][0-9]:[0-5][0-9]([.][0-9]{1,9})?(Z|[+-]([01][0-9]|2[0-3]):[0-5][0-9])$'')
+                      || !self.until.matches(''^([1-8][0-9]{3}-((0[13578]|1[02])-(0[1-9]|[12][0-9]|3[01])|(0[469]|11)-(0[1-9]|[12][0-9]|30)|02-(0[1-9]|1[0-9]|2[0-8]))|([1-8][0-9](0[48]|[2468][048]|[13579][26])|([2468][048]|[1357][26])00)-02-29)[T
+                      ]([01][0-9]|2[0-3]):[0-5][0-9]:[0-5][0-9]([.][0-9]{1,9})?(Z|[+-]([01][0-9]|2[0-3]):[0-5][0-9])$'')
+                      || timestamp(self.from.replace('' '', ''T'')) < timestamp(self.until.replace('' '', ''T''))'
+                maxItems: 32
+                x-kubernetes-list-map-keys:
+                - name
+                x-kubernetes-list-type: map
               handback:
                 description: How to tell that the capacity is back.
                 type: object
@@ -273,6 +402,8 @@ spec:
               rule: has(self.target) == has(self.template) && has(self.target) == has(self.capacity.field)
             - message: 'capacity.inactiveValue needs scaleTargetRef: that of an owned target is 0'
               rule: has(self.scaleTargetRef) || !has(self.capacity.inactiveValue)
+            - message: capacity.peaks needs scaleTargetRef
+              rule: has(self.scaleTargetRef) || !has(self.capacity.peaks)
             - message: ranges need a scaleTargetRef of the group cluster.x-k8s.io, whose annotations the autoscaler
                 reads
               rule: '!has(self.capacity.activeRange) || (has(self.scaleTargetRef) && self.scaleTargetRef.apiVersion.startsWith(''cluster.x-k8s.io/''))'
@@ -291,7 +422,8 @@ spec:
               conditions:
                 description: 'Ready: in the desired state. TargetResolved: the target can be used. CapacityWritten:
                   it has the wanted number. HandbackComplete: nothing above the inactive capacity is in use. SizeKept:
-                  replicas can be removed from the manifest of the target''s other writer.'
+                  replicas can be removed from the manifest of the target''s other writer. PeaksResolved: each peak
+                  follows its schedule.'
                 type: array
                 items:
                   description: A condition, as in the Kubernetes API conventions.
@@ -330,6 +462,49 @@ spec:
                 x-kubernetes-list-map-keys:
                 - type
                 x-kubernetes-list-type: map
+              size:
+                description: The size that is wanted now. Absent until the schedule has given a verdict.
+                type: object
+                properties:
+                  min:
+                    description: The least number of replicas.
+                    type: integer
+                  max:
+                    description: The greatest number of replicas. It differs from min only with ranges.
+                    type: integer
+                  cause:
+                    description: 'Schedule, Override, Peak, Disabled, KillSwitch, NodeInUse (see spec.nodeName),
+                      or PeakUnknown: the size is kept because it is not known whether a peak is active.'
+                    type: string
+                  name:
+                    description: The name of that schedule or override, or of the peak's schedule.
+                    type: string
+              nextSize:
+                description: The next change of the size. Absent if none is announced, or the target would not follow
+                  it.
+                type: object
+                properties:
+                  min:
+                    description: The least number of replicas.
+                    type: integer
+                  max:
+                    description: The greatest number of replicas. It differs from min only with ranges.
+                    type: integer
+                  cause:
+                    description: 'Schedule, Override, Peak, Disabled, KillSwitch, NodeInUse (see spec.nodeName),
+                      or PeakUnknown: the size is kept because it is not known whether a peak is active.'
+                    type: string
+                  name:
+                    description: The name of that schedule or override, or of the peak's schedule.
+                    type: string
+                  time:
+                    description: Time of the change.
+                    type: string
+                    format: date-time
+                    maxLength: 64
+                  tentative:
+                    description: True if it depends on something that no schedule has announced yet.
+                    type: boolean
               ready:
                 description: Whether the phase is Active.
                 type: boolean
@@ -372,7 +547,8 @@ spec:
                   scale reports.'
                 type: integer
               readyReplicas:
-                description: 'With scaleTargetRef: the target''s status.readyReplicas.'
+                description: 'With scaleTargetRef: the target''s status.readyReplicas. Of a MachinePool, only those
+                  with a Node count.'
                 type: integer
               startRequestedTime:
                 description: Time from which the active capacity has been wanted and not ready.
@@ -434,6 +610,110 @@ spec:
                     type: string
                     format: date-time
                     maxLength: 64
+              peaks:
+                description: The verdict of each peak's schedule.
+                type: array
+                items:
+                  description: The last verdict of the schedule, which is held while the schedule gives none.
+                  type: object
+                  properties:
+                    resolved:
+                      description: Whether the schedule can be read and is ready.
+                      type: boolean
+                    active:
+                      description: The last verdict of the schedule, which is held while it is not resolved. Absent
+                        if there never was one.
+                      type: boolean
+                    reason:
+                      description: Resolved, or the reason why it is not.
+                      type: string
+                    message:
+                      description: Details for people.
+                      type: string
+                    providerGeneration:
+                      description: The schedule's own status.observedGeneration.
+                      type: integer
+                    lastTransitionTime:
+                      description: The schedule's own status.lastTransitionTime.
+                      type: string
+                      format: date-time
+                      maxLength: 64
+                    reference:
+                      description: The schedule that gave the verdict; a changed reference does not inherit it.
+                      type: object
+                      properties:
+                        kind:
+                          description: Kind of the schedule.
+                          type: string
+                        name:
+                          description: Name of the schedule.
+                          type: string
+                    referenceChangedTime:
+                      description: Time at which spec.schedule changed to this schedule, while it has not given
+                        a verdict yet.
+                      type: string
+                      format: date-time
+                      maxLength: 64
+              overrides:
+                description: The state of each override.
+                type: array
+                items:
+                  description: The state of one override, with what was fixed when it started.
+                  type: object
+                  properties:
+                    name:
+                      description: The name of the override.
+                      type: string
+                      maxLength: 63
+                    active:
+                      description: Its verdict. Another value under the same name is another override, which starts
+                        when it is seen.
+                      type: boolean
+                    state:
+                      description: 'Pending: it has not started. InForce: it decides. Overruled: another one that
+                        started later decides, or the schedule is disabled. Expired: it is over and has no effect;
+                        it can be removed.'
+                      type: string
+                      enum:
+                      - Pending
+                      - InForce
+                      - Overruled
+                      - Expired
+                    from:
+                      description: The from of the spec, if it has one.
+                      type: string
+                      maxLength: 64
+                    until:
+                      description: The until of the spec.
+                      type: string
+                      maxLength: 64
+                    startedAt:
+                      description: Time at which it started, or will start.
+                      type: string
+                      format: date-time
+                      maxLength: 64
+                    endsAt:
+                      description: Time at which it ends or ended; null if not known.
+                      type: string
+                      format: date-time
+                      nullable: true
+                      maxLength: 64
+                    openEnded:
+                      description: 'Whether it holds until it is removed: its until is forever, or the schedule
+                        itself never changes.'
+                      type: boolean
+                    baseActive:
+                      description: The schedule's verdict at the start of the override, which ends when that changes.
+                        Only set where the time of the next change is not known in advance.
+                      type: boolean
+                  required:
+                  - name
+                  - active
+                  - state
+                  - until
+                x-kubernetes-list-map-keys:
+                - name
+                x-kubernetes-list-type: map
               history:
                 description: The last periods of the active capacity, and monthly totals.
                 type: object
@@ -601,7 +881,7 @@ spec:
                         description: The latest times that were offered, written as in spans.
                         type: string
                   replicas:
-                    description: The time for which replicas were ready while the capacity was lent.
+                    description: The time for which replicas were ready, and the time that was saved.
                     type: object
                     properties:
                       since:
@@ -615,6 +895,13 @@ spec:
                       months:
                         description: 'Up to 13 months in UTC, one a line: the month, and the seconds of all replicas
                           together.'
+                        type: string
+                      saving:
+                        description: 'The replicas that have been saved since then: those of the active capacity
+                          that do not exist, while it is not wanted.'
+                        type: integer
+                      saved:
+                        description: As months, for the replicas that were saved.
                         type: string
         required:
         - spec
@@ -648,6 +935,15 @@ spec:
     - name: ScheduleName
       type: string
       jsonPath: .spec.schedule.name
+    - name: TargetName
+      type: string
+      jsonPath: .status.targetRef.name
+    - name: Replicas
+      type: integer
+      jsonPath: .status.observedDrainedValue
+    - name: Ready
+      type: integer
+      jsonPath: .status.readyReplicas
     - name: Message
       type: string
       jsonPath: .status.message

@@ -169,7 +169,7 @@ async def test_a_mistyped_schedule_raises_the_alarm_and_ends_neither_a_period_no
 
 
 @pytest.mark.contract("E11")
-async def test_only_an_activation_opens_a_period():
+async def test_a_surge_opens_no_period_and_a_pool_that_is_late_at_night_counts_as_late():
     async with running(scaling(capacity={"activeValue": 6, "inactiveValue": 3})) as rig:
         rig.of(POOLS).patch(status={"replicas": 6, "readyReplicas": 6})
         await asyncio.sleep(1)
@@ -180,10 +180,11 @@ async def test_only_an_activation_opens_a_period():
             await asyncio.sleep(1)
             await asyncio.sleep(seconds)
             assert shown(rig, "Late") == ("Inactive", None)
+        assert counted(rig)[0] == (1, 1, 0)
         rig.of(POOLS).edit(replicas=4)
         await asyncio.sleep(701)
         assert shown(rig, "Late") == ("HandbackTimedOut", "HandbackOverdue")
-        assert counted(rig)[0] == (1, 1, 0)
+        assert counted(rig)[0] == (1, 2, 1)
 
 
 @pytest.mark.costly

@@ -32,7 +32,8 @@ conditions:
   CapacityWritten: The target has the wanted number.
   HandbackComplete: Nothing above the inactive capacity is in use.
   HostGovernanceConflict: A ScheduledMachine has the Node that `spec.nodeName` names.
-  SizeKept: Another field manager sets the replicas, or kubectl applies the target on the server's side. While it is True, the replicas can be removed from that manifest without the loss of a replica.
+  PeaksResolved: The schedule of each of `spec.capacity.peaks` gives a verdict, and changes as announced.
+  SizeKept: Another field manager sets the replicas or the autoscaler's range, or kubectl applies the target on the server's side. While it is True, the replicas can be removed from that manifest without the loss of a replica.
 
 reasons:
   # ScheduledCapacity
@@ -41,6 +42,8 @@ reasons:
   HandbackTimedOut: More than the inactive capacity is in use after `handback.timeout`. Nothing is forced.
   NoDrainSignalConfigured: The handback counts as complete, because there is no `handback.drainedPath`.
   NoReplicas: The target is at 0, so removing `replicas` from the other writer's manifest deletes nothing.
+  PeakOverdue: The schedule of a peak has not changed as announced. The peak keeps its last verdict.
+  ReplicasNotDeclared: The other writer applies the autoscaler's annotations on the server's side, and not `replicas`.
   ReplicasNotShared: Removing `replicas` from the other writer's manifest would reset the number. The message of Ready says what comes first.
   ReplicasShared: The controller has applied the present number too.
   ScaledByAnother: Something else sets the number. The message says who, and whether the target is corrected or left alone.
@@ -89,7 +92,7 @@ reasons:
   HandbackAtRisk: The machine is not late yet, but will miss its deadline. The message says what is in the way.
   HandbackOverdue: The machine should be gone, and is not.
   HandingBack: The schedule is about to close, and the machine goes early to keep its deadline, or is not created.
-  HeldPastClose: The machine should be gone, and a hold, a pause or an administrator's stop keeps it.
+  HeldPastClose: The machine should be gone, and a hold, a pause or an administrator's stop keeps it. A capacity is also kept by a schedule that has not reported its announced close.
   StaysAsItIs: After the end of the calendar the machine keeps a verdict that is not known yet.
   StaysDown: After the end of the calendar the machine does not start.
   StaysUp: After the end of the calendar the machine is not given back.

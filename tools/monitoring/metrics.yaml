@@ -294,6 +294,16 @@ Lending:
         summary: A capacity is not ready, or not given back, in time.
         description: ScheduledCapacity {{ $labels.namespace }}/{{ $labels.name }} is late ({{ $labels.reason }}).
 
+  - name: fivespot_capacity_replica_seconds_total
+    type: counter
+    labels: [namespace]
+    meaning: Time for which the replicas of ScheduledCapacities' targets were ready, at any time of day.
+
+  - name: fivespot_capacity_saved_replica_seconds_total
+    type: counter
+    labels: [namespace]
+    meaning: Time for which replicas of the active capacity did not exist, while it was not wanted.
+
   - name: fivespot_machine_ready_seconds_total
     type: counter
     labels: [namespace]
@@ -384,7 +394,7 @@ Schedules:
     type: gauge
     labels: [namespace, kind, reason]
     leader: true
-    meaning: ScheduledCapacities whose schedule gives no verdict.
+    meaning: ScheduledCapacities whose schedule, or that of a peak, gives no verdict.
     alerts:
       - name: FivespotCapacityUnresolved
         expr: max by (job, namespace, kind, reason) ($metric) > 0

@@ -33,6 +33,7 @@ from fivespot.runtime.objects import group_of
 from .decide import Plan, Snapshot
 from .target import (
     FIELD_MANAGER,
+    NO_RANGE,
     Target,
     Unusable,
     declares_ready,
@@ -112,10 +113,10 @@ class TargetAccess:
                 return await self._apply(resource, snapshot, head, plan)
             assert head is not None
             key = Key(head.namespace, head.name)
-            has_range = snapshot.spec.capacity.active_range is not None
             # The range goes first, so that the autoscaler does not undo the replicas.
-            if plan.write and has_range and snapshot.target.range != (str(plan.low), str(plan.high)):
-                patch = merge_patch({"metadata": {"annotations": range_annotations(plan.low, plan.high)}}, head)
+            if plan.write and plan.changes_range:
+                annotations = NO_RANGE if snapshot.target.range_left_over else range_annotations(plan.low, plan.high)
+                patch = merge_patch({"metadata": {"annotations": annotations}}, head)
                 head = (await self._client.patch(resource, key, patch, field_manager=FIELD_MANAGER)).head
             if plan.write and plan.value != snapshot.target.value:
                 patch = merge_patch({"spec": {"replicas": plan.value}}, head)

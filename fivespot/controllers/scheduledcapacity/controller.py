@@ -3,9 +3,9 @@
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Collection, Mapping
+from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass, field
-from datetime import timedelta
+from datetime import datetime, timedelta
 from typing import Any, Final
 
 import structlog
@@ -13,10 +13,12 @@ import structlog
 from fivespot.api import InvalidObject, Reason, names, validate
 from fivespot.api.names import CapacityPhase, CapacityReason
 from fivespot.api.scheduledcapacity import SCHEDULED_CAPACITIES, ScheduledCapacitySpec
-from fivespot.contract import UNREADABLE_PATIENCE, Unreadable, due_wait
+from fivespot.contract import DUE_PATIENCE, UNREADABLE_PATIENCE, Resolution, Resolved, Unreadable, due_wait
 from fivespot.contract.late import READY_TIMEOUT, late_reason
+from fivespot.contract.provider import strict_instant
 from fivespot.contract.verdict_status import resolved_condition
 from fivespot.controllers.scheduledmachine import Restrictions
+from fivespot.history.replica_time import Replicas, read_replica_time
 from fivespot.runtime import (
     DONE,
     ApiError,
@@ -33,13 +35,15 @@ from fivespot.runtime import (
 from fivespot.runtime.backoff import Backoff
 from fivespot.runtime.errors import ProtocolError, StaleReadError
 from fivespot.runtime.status_writer import StatusRecord, StatusRules, StatusWriter
+from fivespot.runtime.telemetry import EventNote
 
 from .access import TargetAccess
 from .decide import Plan, Snapshot, decide, refused
 from .inputs import CapacityInputs
+from .peaks import PeakReading
 from .status import build_status, invalid_status, status_events
 from .target import Target, Unusable
-from .timeliness import Timeliness, timeliness
+from .timeliness import Timeliness, shrinks_while_up, timeliness
 
 _CONTROLLER: Final = "scheduledcapacity"
 _POLL: Final = 60.0
@@ -92,14 +96,17 @@ class _Record:
     """The in-memory state of one ScheduledCapacity. Times are on the monotonic clock.
 
     :ivar unsure_since: since when an input has been unreadable, or requests have failed.
-    :ivar due_since: since when the schedule's status has been overdue for its next transition.
+    :ivar due_since: since when a status has been overdue for its next transition, by the position of its schedule: the
+        capacity's own, and then those of the peaks.
+    :ivar counted: the replicas that the counters have yet to add, and from when.
     :ivar late: the reason of condition Late, for the metric.
     :ivar unresolved: the kind of a schedule that gives no verdict, and the reason.
     """
 
     status: StatusRecord = field(default_factory=StatusRecord)
     unsure_since: float | None = None
-    due_since: float | None = None
+    due_since: dict[int, float] = field(default_factory=dict)
+    counted: tuple[Replicas, float] | None = None
     late: str = ""
     unresolved: tuple[str, str] | None = None
 
@@ -122,6 +129,16 @@ class _Reconciler:
         self._writer = StatusWriter(context, SCHEDULED_CAPACITIES, inputs.capacities.get, _STATUS)
         self._ready_timeout = ready_timeout
         self._leading_since = 0.0
+        self._ready_seconds = context.metrics.counter(
+            "fivespot_capacity_replica_seconds_total",
+            "Time for which the replicas of targets were ready.",
+            ("namespace",),
+        )
+        self._saved_seconds = context.metrics.counter(
+            "fivespot_capacity_saved_replica_seconds_total",
+            "Time for which replicas of the active capacity did not exist, while it was not wanted.",
+            ("namespace",),
+        )
         context.metrics.reading(
             "fivespot_capacity_late",
             "1 for each ScheduledCapacity that is late, while it is.",
@@ -173,13 +190,16 @@ class _Reconciler:
         times = timeliness(snapshot, plan)
         status = build_status(snapshot, plan, times, uid)
         # A restart, a conflict or a short outage is not worth a report (A15).
-        unsure = failure is not None or isinstance(snapshot.resolution, Unreadable) or snapshot.node_machine is None
+        resolutions = (snapshot.resolution, *(each.resolution for each in snapshot.peaks))
+        unreadable = any(isinstance(each, Unreadable) for each in resolutions)
+        unsure = failure is not None or unreadable or snapshot.node_machine is None
         report_delay = self._report_delay(record, unsure=unsure)
         if plan.write or not (report_delay or (plan.blocker and plan.blocker.brief)):
-            await self._report(obj, record, stored, status)
+            await self._report(obj, record, stored, status, plan.overrides.notes)
+        self._count_replicas(key, record, status)
         if failure is not None:
             raise failure
-        wait = _requeue_after(snapshot, times, report_delay)
+        wait = _requeue_after(snapshot, plan, times, report_delay)
         if record.status.due is not None:
             wait = min(wait, record.status.due - self._clock.monotonic())
         return Result(requeue_after=wait, phase=status["phase"])
@@ -193,12 +213,14 @@ class _Reconciler:
         target: Target | Unusable,
     ) -> Snapshot:
         """Collect the inputs of :func:`decide`, and update the in-memory state. ``stored`` is the current status."""
-        now, monotonic = self._clock.now(), self._clock.monotonic()
-        resolution, rival, node_machine = self._inputs.read(obj, spec)
-        resolved = resolved_condition(resolution)
-        record.unresolved = None if resolved.status == "True" else (spec.schedule.kind, resolved.reason)
-        running, since = monotonic - self._leading_since, monotonic if record.due_since is None else record.due_since
-        record.due_since = since if due_wait(resolution, now, running=running) else None
+        now = self._clock.now()
+        resolution, peaks, rival, node_machine = self._inputs.read(obj, spec)
+        schedules = (spec.schedule, *(peak.schedule for peak in spec.capacity.peaks or ()))
+        conditions = zip(schedules, map(resolved_condition, (resolution, *peaks)), strict=True)
+        record.unresolved = next(
+            ((each.kind, found.reason) for each, found in conditions if found.status != "True"), None
+        )
+        wait, *peak_waits = self._due_waits(record, (resolution, *peaks), now)
         return Snapshot(
             now=now,
             head=obj.head,
@@ -206,13 +228,36 @@ class _Reconciler:
             stored=stored,
             resolution=resolution,
             target=target,
-            due_wait=due_wait(resolution, now, waited=monotonic - since, running=running),
+            due_wait=wait,
+            peaks=tuple(map(PeakReading, peaks, peak_waits)),
             rival=rival,
             node_machine=node_machine,
             stopped=self._restrictions.stopped,
             unguarded=delay.message if (delay := self._restrictions.creation) else "",
             ready_timeout=self._ready_timeout,
         )
+
+    def _due_waits(self, record: _Record, resolutions: Sequence[Resolution], now: datetime) -> list[float]:
+        """Return for each schedule the seconds for which its announced change is still awaited."""
+        monotonic, now = self._clock.monotonic(), _by_fastest_clock(resolutions, now)
+        running = monotonic - self._leading_since
+        record.due_since = {
+            position: record.due_since.get(position, monotonic)
+            for position, each in enumerate(resolutions)
+            if due_wait(each, now, running=running)
+        }
+        return [
+            due_wait(each, now, waited=monotonic - record.due_since.get(position, monotonic), running=running)
+            for position, each in enumerate(resolutions)
+        ]
+
+    def _count_replicas(self, key: Key, record: _Record, status: Mapping[str, Any]) -> None:
+        """Add the time since the last reconciliation to the counters, as the history counts it."""
+        now, found = self._clock.monotonic(), read_replica_time(status.get("history"))
+        replicas, since = record.counted or (Replicas(), now)
+        self._ready_seconds.child(key.namespace).inc(replicas.ready * (now - since))
+        self._saved_seconds.child(key.namespace).inc(replicas.saving * (now - since))
+        record.counted = (found.replicas, now) if found else None
 
     async def _write_target(self, key: Key, snapshot: Snapshot, plan: Plan) -> tuple[Plan, str]:
         """Write the target. Return the plan, updated if the write was refused, and the uid of what was written."""
@@ -247,10 +292,17 @@ class _Reconciler:
         record.unsure_since = since if unsure else None
         return max(0.0, since + UNREADABLE_PATIENCE - now) if unsure else 0.0
 
-    async def _report(self, obj: Object, record: _Record, stored: Mapping[str, Any], status: Mapping[str, Any]) -> None:
+    async def _report(
+        self,
+        obj: Object,
+        record: _Record,
+        stored: Mapping[str, Any],
+        status: Mapping[str, Any],
+        notes: Sequence[EventNote] = (),
+    ) -> None:
         written = await self._writer.write(obj, record.status, stored, status, interval=lambda: 0.0)
         record.late = late_reason(status)
-        for note in status_events(stored, status) if written.answer is not None else ():
+        for note in (*notes, *status_events(stored, status)) if written.answer is not None else ():
             self._context.events.note(ObjectRef.of(SCHEDULED_CAPACITIES, obj), note)
 
 
@@ -258,8 +310,18 @@ def _unreachable(error: Exception) -> Unusable:
     return Unusable(CapacityReason.TARGET_UNREACHABLE, f"will be retried: {error}")
 
 
-def _requeue_after(snapshot: Snapshot, times: Timeliness, report_delay: float) -> float:
-    waits = [_POLL, snapshot.due_wait, report_delay]
+def _by_fastest_clock(resolutions: Sequence[Resolution], now: datetime) -> datetime:
+    """Return the present by a provider's clock that is a little ahead. Its other changes of that instant are due."""
+    changes = (strict_instant(each.display.last_transition_time) for each in resolutions if isinstance(each, Resolved))
+    return max([now, *(each for each in changes if each and (each - now).total_seconds() < DUE_PATIENCE)])
+
+
+def _requeue_after(snapshot: Snapshot, plan: Plan, times: Timeliness, report_delay: float) -> float:
+    waits = [_POLL, snapshot.due_wait, *(each.due_wait for each in snapshot.peaks), report_delay]
+    if plan.overrides.again is not None:
+        waits.append((plan.overrides.again - snapshot.now).total_seconds())
+    if shrinks_while_up(snapshot, plan):
+        waits.append(_POLL_IN_TRANSITION)
     if times.deadline is not None and not times.late:
         waits += [_POLL_IN_TRANSITION, (times.deadline - snapshot.now).total_seconds()]
     return min(wait for wait in waits if wait > 0)

@@ -11,7 +11,7 @@ from datetime import datetime, timedelta
 from typing import Any, Final
 
 from fivespot.api import ConditionType, Reason, names
-from fivespot.api.names import CapacityCondition, CapacityPhase, CapacityReason
+from fivespot.api.names import CapacityCondition, CapacityPhase, CapacityReason, SizeCause
 from fivespot.api.scheduledcapacity import SCHEDULED_CAPACITIES, ScheduledCapacitySpec
 from fivespot.contract import EffectiveVerdict, Reference, Resolution, effective_verdict
 from fivespot.contract.late import READY_TIMEOUT
@@ -24,8 +24,11 @@ from fivespot.lending.inputs import (
     Switches,
     evaluate_controls,
 )
+from fivespot.lending.pool_size import Size, Sizes, WantedSize, raised, read_size
 from fivespot.runtime import Head, find_condition
 
+from .overrides import Overridden, overridden
+from .peaks import PeakReading, PeakState, peak_states
 from .target import Target, Unusable, target_of
 
 _SCALED_BY_KEY: Final = f"{names.GROUP}/scaled-by"
@@ -34,6 +37,7 @@ _MAX_CORRECTIONS: Final = 2
 """How often the number is set back before its other writer is left alone: a person may have edited it."""
 _RESET_AFTER: Final = timedelta(hours=1)
 """The count of corrections is reset once the target has needed no write for this long."""
+_SWITCHED_OFF: Final = {Want.KILLED: SizeCause.KILL_SWITCH, Want.DISABLED: SizeCause.DISABLED}
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -43,6 +47,7 @@ class Snapshot:
     :param stored: the status, as the last reconciliation wrote it.
     :param resolution: the result of looking up the schedule.
     :param due_wait: seconds for which a change that the schedule announced is still awaited (A3.1).
+    :param peaks: the same two for each of ``spec.capacity.peaks``.
     :param rival: an older ScheduledCapacity with the same target.
     :param node_machine: the ScheduledMachine that has ``spec.nodeName``; "" for none, None while that is not known.
     :param stopped: the administrator's stop.
@@ -57,6 +62,7 @@ class Snapshot:
     resolution: Resolution
     target: Target | Unusable
     due_wait: float = 0.0
+    peaks: tuple[PeakReading, ...] = ()
     rival: str = ""
     node_machine: str | None = ""
     stopped: str = ""
@@ -90,9 +96,10 @@ class Blocker:
 class Plan:
     """The decision, which assumes that its write succeeds.
 
+    :param verdict: of the schedule itself, whatever the overrides say.
     :param want: what determines the desired state: the schedule, the kill switch or ``spec.enabled``.
     :param up: whether the target should have its active capacity.
-    :param low: the desired minimum, and ``high`` the maximum; they differ only under an autoscaler.
+    :param wanted: the desired size, with its cause.
     :param value: the number for the target.
     :param changes: the number or the range has to change. ``write`` is also true for an outdated template.
     :param share: become an owner of the replicas, by applying their present value unless the write changes it (E10).
@@ -100,12 +107,14 @@ class Plan:
     """
 
     verdict: EffectiveVerdict
+    overrides: Overridden
+    peaks: tuple[PeakState, ...]
     want: Want
     up: bool
-    low: int
-    high: int
+    wanted: WantedSize
     value: int
     changes: bool = False
+    changes_range: bool = False
     write: bool = False
     share: bool = False
     blocker: Blocker | None = None
@@ -113,9 +122,21 @@ class Plan:
     corrects: bool = False
 
     @property
+    def size(self) -> Size:
+        return self.wanted.size
+
+    @property
+    def low(self) -> int:
+        return self.size.min
+
+    @property
+    def high(self) -> int:
+        return self.size.max
+
+    @property
     def undecided(self) -> bool:
         """Whether ``up`` is false only because the schedule has never given a verdict. The target is left alone."""
-        return self.want is Want.INACTIVE and not self.verdict.known
+        return self.want is Want.INACTIVE and not self.verdict.known and self.overrides.decider is None
 
 
 def decide(snapshot: Snapshot) -> Plan:
@@ -124,17 +145,21 @@ def decide(snapshot: Snapshot) -> Plan:
     verdict = effective_verdict(
         snapshot.resolution, last_verdict(snapshot.stored.get("spotSchedule")), snapshot.reference
     )
-    want = _control_decision(snapshot, verdict).want
+    overrides = overridden(spec, snapshot.stored.get("overrides"), snapshot.resolution, verdict, snapshot.now)
+    peaks = peak_states(Sizes.of(spec).peaks, snapshot.peaks, snapshot.stored.get("peaks"))
+    want = _control_decision(snapshot, verdict, overrides).want
     up = not want.down and not snapshot.node_machine
-    low, high = _bounds(spec, up=up)
-    plan = Plan(verdict=verdict, want=want, up=up, low=low, high=high, value=low)
+    wanted = _wanted_size(snapshot, want, overrides, peaks)
+    low, high = wanted.size
+    plan = Plan(verdict=verdict, overrides=overrides, peaks=peaks, want=want, up=up, wanted=wanted, value=low)
     plan = replace(plan, corrections=_corrections(snapshot) if _same_desired_state(snapshot, plan) else 0)
     if isinstance(target, Unusable):
         return refused(plan, target)
     value = min(max(target.value or 0, low), high)
     range_differs = spec.capacity.active_range is not None and target.range != (str(low), str(high))
-    changes = range_differs or value != target.value
-    plan = replace(plan, value=value, changes=changes, write=changes or target.outdated)
+    changes_range = range_differs or target.range_left_over
+    changes = changes_range or value != target.value
+    plan = replace(plan, value=value, changes=changes, changes_range=changes_range, write=changes or target.outdated)
     # A scale leaves a 0 out, so the server takes an apply of 0 for a change, and refuses it.
     if target.can_share and target.value and not target.shared:
         plan = replace(plan, share=not (snapshot.rival or snapshot.stopped or snapshot.unguarded))
@@ -155,17 +180,36 @@ def refused(plan: Plan, why: Unusable) -> Plan:
     return replace(plan, write=False, share=False, blocker=Blocker(CapacityPhase.PENDING, why.reason, why.message))
 
 
-def _control_decision(snapshot: Snapshot, verdict: EffectiveVerdict) -> ControlDecision:
+def _control_decision(snapshot: Snapshot, verdict: EffectiveVerdict, overrides: Overridden) -> ControlDecision:
     own = OwnControls(switches=Switches(kill_switch=snapshot.spec.kill_switch, enabled=snapshot.spec.enabled))
-    return evaluate_controls(snapshot.now, own, ExternalControls(stopped=bool(snapshot.stopped)), active=verdict.active)
+    active = (overrides.decider or verdict).active
+    return evaluate_controls(snapshot.now, own, ExternalControls(stopped=bool(snapshot.stopped)), active=active)
 
 
-def _bounds(spec: ScheduledCapacitySpec, *, up: bool) -> tuple[int, int]:
-    capacity = spec.capacity
-    if (sizes := capacity.active_range if up else capacity.inactive_range) is not None:
-        return sizes.min, sizes.max
-    value = (capacity.active_value if up else capacity.inactive_value) or 0
-    return value, value
+def _wanted_size(snapshot: Snapshot, want: Want, overrides: Overridden, peaks: tuple[PeakState, ...]) -> WantedSize:
+    sizes = Sizes.of(snapshot.spec)
+    if snapshot.node_machine or want in _SWITCHED_OFF:
+        return WantedSize(sizes.inactive, _SWITCHED_OFF.get(want, SizeCause.NODE_IN_USE))
+    active = [each.peak for each in peaks if each.verdict.active and not each.in_doubt]
+    override = overrides.decider.name if overrides.decider else None
+    wanted = sizes.wanted(up=not want.down, override=override, peaks=active)
+    if want.down:
+        return wanted
+    present = _present_size(snapshot)
+    for state in peaks:
+        if state.in_doubt:
+            # A peak whose end is due remains the cause until its schedule has reported that end.
+            cause = SizeCause.PEAK if state.verdict.active else SizeCause.PEAK_UNKNOWN
+            wanted = raised(wanted, [state.peak._replace(size=state.peak.size.at_most(present))], cause)
+    return wanted
+
+
+def _present_size(snapshot: Snapshot) -> Size:
+    target = snapshot.target
+    if isinstance(target, Unusable):
+        stored = read_size(snapshot.stored)
+        return Size(0, 0) if stored is None else stored.size
+    return Size(target.value or 0, target.value or 0) if snapshot.spec.capacity.active_range is None else target.limits
 
 
 def _had_condition(snapshot: Snapshot, type_: str, status: str) -> bool:
@@ -188,15 +232,15 @@ def _same_desired_state(snapshot: Snapshot, plan: Plan) -> bool:
     """Whether the stored status is about the same spec, decision and target."""
     head = snapshot.target.head if isinstance(snapshot.target, Target) else None
     replaced = head is not None and head.uid != snapshot.stored.get("targetRef", {}).get("uid")
-    return not replaced and _had_condition(snapshot, ConditionType.SCHEDULED, str(plan.up))
+    stored = read_size(snapshot.stored)
+    resized = stored is not None and stored.size != plan.size
+    return not replaced and not resized and _had_condition(snapshot, ConditionType.SCHEDULED, str(plan.up))
 
 
 def _only_lowers(plan: Plan, target: Target) -> bool:
     """Whether the write only scales an existing target down, which is safe without the admission policy."""
-    greatest = target.range[1] or ""
-    most = max(target.value or 0, int(greatest) if greatest.isdecimal() and len(greatest) < 10 else 0)
-    lower = plan.value <= (target.value or 0) and plan.high <= most
-    return not plan.up and target.head is not None and not target.outdated and lower
+    lower = plan.value <= (target.value or 0) and plan.high <= target.limits.max
+    return not plan.up and target.head is not None and not (target.outdated or target.range_left_over) and lower
 
 
 def _other_writer(snapshot: Snapshot, plan: Plan, target: Target) -> str:
@@ -233,7 +277,7 @@ def _blocker(snapshot: Snapshot, plan: Plan, target: Target) -> Blocker | None:
             CapacityPhase.ERROR, CapacityReason.SCALED_BY_ANOTHER, f"{snapshot.target_name} is left alone: {other}"
         )
     by_schedule = plan.want.by_schedule and not snapshot.node_machine
-    if by_schedule and not plan.verdict.known:
+    if by_schedule and plan.undecided:
         # Unlike a machine, a target may have been there before: a mistyped reference must not empty it.
         problem = f"{snapshot.target_name} is left alone until {snapshot.reference} gives a verdict"
         return Blocker(CapacityPhase.PENDING, Reason.AWAITING_SCHEDULE, problem)
@@ -250,11 +294,15 @@ def _write_blocker(snapshot: Snapshot, plan: Plan, target: Target, *, by_schedul
     """Return why a write that is needed is not sent."""
     if snapshot.node_machine and target.head is None:
         return Blocker(CapacityPhase.ERROR, CapacityReason.ALSO_GOVERNED, f"{snapshot.target_name} is not created")
-    if STOP in _control_decision(snapshot, plan.verdict).freezes:
+    if STOP in _control_decision(snapshot, plan.verdict, plan.overrides).freezes:
         return Blocker(CapacityPhase.PENDING, Reason.STOPPED, snapshot.stopped)
-    if by_schedule and (snapshot.due_wait > 0 or not plan.verdict.may_begin):
+    if by_schedule and plan.overrides.decider is None and (snapshot.due_wait > 0 or not plan.verdict.may_begin):
         problem = f"waiting for the current verdict of {snapshot.reference}"
         return Blocker(CapacityPhase.PENDING, Reason.AWAITING_SCHEDULE, problem, brief=snapshot.due_wait > 0)
+    due = next((each.peak.schedule for each in plan.peaks if each.reading.due_wait > 0), None)
+    if plan.up and due is not None and plan.size.at_least(_present_size(snapshot)) != plan.size:
+        problem = f"waiting for the current verdict of {due}"
+        return Blocker(CapacityPhase.PENDING, Reason.AWAITING_SCHEDULE, problem, brief=True)
     if plan.up and snapshot.node_machine is None:
         problem = "ScheduledMachines cannot be read, so it is not known whether one has spec.nodeName"
         return Blocker(CapacityPhase.PENDING, Reason.RECONCILE_FAILED, problem)

@@ -12,9 +12,10 @@ from msgspec.structs import replace
 from fivespot.api.names import CapacityReason
 from fivespot.contract.late import NODE_LOST, NOT_READY_IN_TIME
 from fivespot.history.record import Period, read_history
-from fivespot.history.replica_time import advance_replica_time, read_replica_time
+from fivespot.history.replica_time import Replicas, advance_replica_time, read_replica_time
 from fivespot.history.update import Facts, advance
 from fivespot.history.windows import announced_change, lacks_announcement
+from fivespot.lending.pool_size import Sizes
 
 from .decide import Plan, Snapshot
 from .target import Target
@@ -24,23 +25,17 @@ from .timeliness import Timeliness
 def with_history(snapshot: Snapshot, plan: Plan, times: Timeliness, status: dict[str, Any]) -> dict[str, Any]:
     """Return the new status with its history brought up to date.
 
-    To save writes, the history advances only if the status changes anyway, or if it lacks the replica count or the
-    schedule's next transition.
+    To save writes, the periods advance only if the status changes anyway, or if they lack the next transition.
     """
     stored = dict(snapshot.stored.get("history") or {})
-    # A period that was stored without its replicas begins to count them.
-    lacks_replicas = "current" in stored and "replicas" not in stored
-    next_change = announced_change(snapshot.resolution)
-    if status == snapshot.stored and not lacks_replicas and not lacks_announcement(stored, next_change, snapshot.now):
-        return status
-    replicas = read_replica_time(stored)
+    replicas = advance_replica_time(read_replica_time(stored), _replicas(snapshot, plan), snapshot.now)
     stored.pop("replicas", None)
-    before = read_history(stored)
-    facts = _facts(snapshot, plan, times, before.current if before else None)
-    history = advance(stored, replace(facts, next_change=next_change, in_parts=True))
-    ready = _ready_replicas(snapshot, plan) if "current" in history else 0
-    history["replicas"] = advance_replica_time(replicas, ready, snapshot.now)
-    return {**status, "history": history}
+    next_change = announced_change(plan.overrides.resolution)
+    if status != snapshot.stored or lacks_announcement(stored, next_change, snapshot.now):
+        before = read_history(stored)
+        facts = _facts(snapshot, plan, times, before.current if before else None)
+        stored = advance(stored, replace(facts, next_change=next_change, in_parts=True))
+    return {**status, "history": {**stored, "replicas": replicas}}
 
 
 def _facts(snapshot: Snapshot, plan: Plan, times: Timeliness, period: Period | None) -> Facts:
@@ -48,8 +43,8 @@ def _facts(snapshot: Snapshot, plan: Plan, times: Timeliness, period: Period | N
     if snapshot.rival:
         # The older capacity counts the target's hours, and sees it go back.
         return Facts(now=snapshot.now, wanted=False, ready=False, exists=False, unwatched=True)
-    # Scaling down counts as a hand-back only if this ScheduledCapacity has scaled the target up before.
-    leaving = not plan.up and times.deadline is not None and period is not None
+    # Scaling down counts as a hand-back only if this ScheduledCapacity has scaled the target up before, or is late.
+    leaving = not plan.up and times.deadline is not None and (period is not None or bool(times.late))
     scaled_up = plan.up and (plan.blocker is None or times.ready is not False)
     late = times.late
     if late == NOT_READY_IN_TIME and period is not None and period.ready is not None:
@@ -58,7 +53,8 @@ def _facts(snapshot: Snapshot, plan: Plan, times: Timeliness, period: Period | N
     return Facts(
         now=snapshot.now,
         wanted=plan.up or times.lent,
-        ready=times.ready,
+        ready=_is_ready(snapshot, plan, times),
+        idle=isinstance(snapshot.target, Target) and snapshot.target.ready == 0,
         exists=leaving or times.lent or scaled_up,
         late=late,
         deadline=times.missed,
@@ -70,7 +66,22 @@ def _facts(snapshot: Snapshot, plan: Plan, times: Timeliness, period: Period | N
     )
 
 
-def _ready_replicas(snapshot: Snapshot, plan: Plan) -> int | None:
-    if not isinstance(snapshot.target, Target):
-        return None if snapshot.target.reason is CapacityReason.TARGET_UNREACHABLE else 0
-    return plan.value if snapshot.target.ready is None and plan.blocker is None else snapshot.target.ready_or_written
+def _is_ready(snapshot: Snapshot, plan: Plan, times: Timeliness) -> bool | None:
+    """Whether the target has its active capacity. The time in which it grows to a peak counts, unless that is late."""
+    target, least = snapshot.target, Sizes.of(snapshot.spec).active.min
+    grows_to_peak = plan.up and plan.low > least and times.late != NOT_READY_IN_TIME
+    return target.ready_or_written >= least if grows_to_peak and isinstance(target, Target) else times.ready
+
+
+def _replicas(snapshot: Snapshot, plan: Plan) -> Replicas | None:
+    """Return the replicas that count from now on; None if they are not known."""
+    target = snapshot.target
+    if snapshot.rival:
+        return Replicas()
+    if not isinstance(target, Target):
+        return None if target.reason is CapacityReason.TARGET_UNREACHABLE else Replicas()
+    ready = plan.value if target.ready is None and plan.blocker is None else target.ready_or_written
+    if plan.up or plan.undecided:
+        return Replicas(ready)
+    existing = ready if target.existing is None else target.existing
+    return Replicas(ready, saving=max(Sizes.of(snapshot.spec).active.min - existing, 0))

@@ -10,6 +10,7 @@ import msgspec
 
 from fivespot.api import names
 from fivespot.api.scheduledcapacity import SCHEDULED_CAPACITIES, ScheduledCapacitySpec
+from fivespot.api.scheduledmachine import ScheduleReference
 from fivespot.contract import SCHEDULE_PROJECTION, Reference, Resolution, resolve_schedule
 from fivespot.lending.kinds import SCHEDULED_MACHINES
 from fivespot.runtime import Cache, Change, ChangeType, GroupKind, Informer, Key, Object, Projection
@@ -53,11 +54,13 @@ _NODES: Final = Projection.fields("node", _Machine, annotations=frozenset())
 class ObservedInputs(NamedTuple):
     """What the caches say about one ScheduledCapacity.
 
+    :param peaks: the resolution of each peak's schedule.
     :param rival: the oldest ScheduledCapacity with the same target; "" if this one is the oldest.
     :param node_machine: the ScheduledMachine that has its Node; "" if none has, None if that is not known.
     """
 
     resolution: Resolution
+    peaks: tuple[Resolution, ...]
     rival: str
     node_machine: str | None
 
@@ -86,7 +89,11 @@ class CapacityInputs:
         """Read the inputs of one reconciliation. From now on, only a change of these inputs enqueues the object."""
         self._index.begin(obj.key)
         found = ObservedInputs(
-            self._resolve(obj.key, Reference(spec.schedule.kind, spec.schedule.name)),
+            self._resolve(obj.key, spec.schedule, "spec.schedule"),
+            tuple(
+                self._resolve(obj.key, peak.schedule, f"spec.capacity.peaks[{index}].schedule")
+                for index, peak in enumerate(spec.capacity.peaks or ())
+            ),
             self._rival(obj),
             self._node_machine(obj.key, spec.node_name) if spec.node_name else "",
         )
@@ -98,14 +105,15 @@ class CapacityInputs:
         for obj in self.capacities.list():
             self._enqueue(obj.key)
 
-    def _resolve(self, capacity: Key, reference: Reference) -> Resolution:
+    def _resolve(self, capacity: Key, schedule: ScheduleReference, field: str) -> Resolution:
+        reference = Reference(schedule.kind, schedule.name)
         kind = GroupKind(names.PROVIDER_GROUP, reference.kind)
         self._index.add(capacity, Dependency(kind, Key(capacity.namespace, reference.name)))
         return resolve_schedule(
             reference,
             group=names.PROVIDER_GROUP,
             namespace=capacity.namespace,
-            field="spec.schedule",
+            field=field,
             lookup=self._kinds.lookup,
             open_kind=self._schedules.open,
         )

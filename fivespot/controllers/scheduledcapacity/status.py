@@ -7,16 +7,20 @@ from datetime import datetime
 from typing import Any, Final
 
 from fivespot.api import ConditionType, Reason
-from fivespot.api.names import CapacityCondition, CapacityPhase, CapacityReason
+from fivespot.api.names import CapacityCondition, CapacityPhase, CapacityReason, SizeCause
 from fivespot.contract import RESOLVED, clean
+from fivespot.contract.late import NOT_READY_IN_TIME
 from fivespot.contract.verdict_status import resolved_condition, shown_verdict
 from fivespot.lending.controls import Want
 from fivespot.runtime import Condition, Head, find_condition, set_conditions
 from fivespot.runtime.objects import rfc3339
 from fivespot.runtime.telemetry import EventNote
+from fivespot.verdicts.override_spec import write_records
 
 from .decide import Plan, Snapshot
 from .history import with_history
+from .next_size import next_size
+from .peaks import peaks_condition
 from .target import Target, target_of
 from .timeliness import Timeliness
 
@@ -28,6 +32,7 @@ _OPTIONAL: Final = (
     CapacityCondition.HANDBACK_COMPLETE,
     CapacityCondition.HOST_GOVERNANCE_CONFLICT,
     CapacityCondition.SIZE_KEPT,
+    CapacityCondition.PEAKS_RESOLVED,
 )
 _AT_REST: Final = {Want.INACTIVE: CapacityPhase.INACTIVE, Want.DISABLED: CapacityPhase.DISABLED}
 _SETTLED: Final = (CapacityPhase.ACTIVE, CapacityPhase.TERMINATED, *_AT_REST.values())
@@ -53,6 +58,10 @@ def build_status(snapshot: Snapshot, plan: Plan, times: Timeliness, created_uid:
         "phase": phase,
         "message": message,
         "ready": phase is CapacityPhase.ACTIVE,
+        "size": None if plan.undecided and not snapshot.node_machine else plan.wanted.to_status(),
+        "nextSize": _next_size(snapshot, plan),
+        "peaks": [each.to_status() for each in plan.peaks] or None,
+        "overrides": write_records(plan.overrides.records) or None,
         "corrections": plan.corrections + (plan.corrects and plan.write) or None,
         "targetRef": _target_reference(snapshot, target, created_uid),
         "governedNode": snapshot.spec.node_name,
@@ -79,6 +88,16 @@ def build_status(snapshot: Snapshot, plan: Plan, times: Timeliness, created_uid:
     return with_history(snapshot, plan, times, status)
 
 
+def _next_size(snapshot: Snapshot, plan: Plan) -> dict[str, Any] | None:
+    if (coming := next_size(snapshot, plan)) is None:
+        return None
+    return {
+        "time": rfc3339(coming.at),
+        **coming.wanted.to_status(),
+        **({"tentative": True} if coming.tentative else {}),
+    }
+
+
 def _target_reference(snapshot: Snapshot, target: Target, created_uid: str) -> dict[str, str]:
     type_, name = target_of(snapshot.spec, snapshot.head.name)
     reference = {"apiVersion": type_.api_version, "kind": type_.kind, "name": name}
@@ -97,14 +116,20 @@ def invalid_status(head: Head, stored: Mapping[str, Any], problem: str, now: dat
     ]
     conditions = set_conditions(stored.get("conditions"), wanted, generation=head.generation, now=now)
     shown = {"phase": CapacityPhase.ERROR, "message": message, "ready": False, "conditions": conditions}
-    return {**stored, **shown, "observedGeneration": head.generation}
+    kept = {field: value for field, value in stored.items() if field not in ("size", "nextSize")}
+    return {**kept, **shown, "observedGeneration": head.generation}
 
 
 def status_events(stored: Mapping[str, Any], status: Mapping[str, Any]) -> Iterator[EventNote]:
-    """Yield an event for a new reason of Ready, and a Warning for a new reason of Late and for a correction."""
+    """Yield an event for a new reason of Ready, and a Warning for a new reason of Late, a peak or a correction."""
     if status.get("corrections", 0) > stored.get("corrections", 0):
         message = f"another writer's change was undone: {status['message']}; to change that, edit spec.capacity"
         yield EventNote(reason=CapacityReason.SCALED_BY_ANOTHER, message=message, warning=True)
+    old, new = (
+        find_condition(each.get("conditions"), CapacityCondition.PEAKS_RESOLVED) or {} for each in (stored, status)
+    )
+    if new.get("status") == "False" and new["message"] != old.get("message"):
+        yield EventNote(reason=new["reason"], message=new["message"], warning=True)
     for type_ in (ConditionType.READY, ConditionType.LATE):
         old, new = (find_condition(each.get("conditions"), type_) or {} for each in (stored, status))
         if new and new["reason"] != old.get("reason"):
@@ -125,6 +150,8 @@ def _phase(snapshot: Snapshot, plan: Plan, times: Timeliness) -> tuple[CapacityP
     size = f"{snapshot.target_name} is at {plan.value}"
     if snapshot.spec.capacity.active_range is not None:
         size += f", in the autoscaler's range of {plan.low} to {plan.high}"
+    if plan.wanted.cause in (SizeCause.PEAK, SizeCause.OVERRIDE):
+        size += f", by {plan.wanted.cause.lower()} {plan.wanted.name}"
     if plan.up:
         return CapacityPhase.ACTIVE, Want.ACTIVE, size
     if plan.want is Want.KILLED:
@@ -154,6 +181,8 @@ def _summary(
 
 def _about_schedule(snapshot: Snapshot, plan: Plan) -> Iterator[Condition]:
     yield resolved_condition(snapshot.resolution)
+    if plan.peaks:
+        yield peaks_condition(plan.peaks, snapshot.now)
     if snapshot.node_machine:
         yield Condition(ConditionType.SCHEDULED, "False", CapacityReason.ALSO_GOVERNED)
         yield Condition(
@@ -182,6 +211,8 @@ def _about_target(snapshot: Snapshot, plan: Plan) -> Iterator[Condition]:
             yield Condition(CapacityCondition.SIZE_KEPT, "True", CapacityReason.REPLICAS_SHARED)
         else:
             yield Condition(CapacityCondition.SIZE_KEPT, "False", CapacityReason.REPLICAS_NOT_SHARED)
+    elif isinstance(target, Target) and target.range_applied:
+        yield Condition(CapacityCondition.SIZE_KEPT, "True", CapacityReason.REPLICAS_NOT_DECLARED)
 
 
 def _about_time(snapshot: Snapshot, plan: Plan, times: Timeliness) -> Iterator[Condition]:
@@ -190,6 +221,11 @@ def _about_time(snapshot: Snapshot, plan: Plan, times: Timeliness) -> Iterator[C
     if times.late and times.deadline is not None:
         wanted = f"at least {plan.low} ready" if plan.up else f"at most {plan.high} in use"
         message = f"{snapshot.target_name} was to have {wanted} by {rfc3339(times.deadline)}"
+        if plan.up and times.late != NOT_READY_IN_TIME:
+            message = (
+                f"{snapshot.target_name} was to be scaled down by {rfc3339(times.deadline)}, but {snapshot.reference} "
+                "has not reported the close that it announced, so its last verdict is held"
+            )
         yield Condition(ConditionType.LATE, "True", times.late, message)
 
 

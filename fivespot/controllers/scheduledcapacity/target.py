@@ -16,14 +16,18 @@ import msgspec
 from fivespot.api import names
 from fivespot.api.names import CapacityReason
 from fivespot.api.scheduledcapacity import SCHEDULED_CAPACITIES, ScheduledCapacitySpec, TargetType
+from fivespot.lending.pool_size import Size
 from fivespot.runtime import Head, Object, owner_reference
 
 FIELD_MANAGER: Final = "5spot-capacity-controller"
 _MIN_SIZE: Final = "cluster.x-k8s.io/cluster-api-autoscaler-node-group-min-size"
 _MAX_SIZE: Final = "cluster.x-k8s.io/cluster-api-autoscaler-node-group-max-size"
+NO_RANGE: Final = {_MIN_SIZE: None, _MAX_SIZE: None}
+"""The annotations of a merge patch that removes the range."""
 _MANAGED_BY: Final = "cluster.x-k8s.io/replicas-managed-by"
 _LAST_APPLIED: Final = "kubectl.kubernetes.io/last-applied-configuration"
 _REPLICAS: Final = ("spec", "replicas")
+_ANNOTATIONS: Final = ("metadata", "annotations")
 _TOPOLOGY: Final = "capi-topology"
 
 
@@ -56,8 +60,11 @@ class Target:
 
     :param head: its metadata; None for an owned target that does not exist yet.
     :param in_use: None where the counter is missing or no number, which is not the same as 0.
+    :param existing: the replicas that its scale reports; None for an owned target.
     :param ready: the ready replicas; None for an owned target.
     :param range: the autoscaler's annotations, as they are written.
+    :param range_left_over: the controller wrote them for ranges that the spec no longer has.
+    :param range_applied: another field manager applies them on the server's side.
     :param outdated: an owned target differs from the template.
     :param unmarked: an owned target lacks the owner reference or the uid by which it is recognised.
     :param other_manager: another field manager that declares the replicas.
@@ -69,8 +76,11 @@ class Target:
     head: Head | None = None
     value: int | None = None
     in_use: int | None = None
+    existing: int | None = None
     ready: int | None = None
     range: tuple[str | None, str | None] = (None, None)
+    range_left_over: bool = False
+    range_applied: bool = False
     outdated: bool = False
     unmarked: bool = False
     other_manager: FieldManager | None = None
@@ -82,6 +92,12 @@ class Target:
     def can_share(self) -> bool:
         """Whether the replicas would leave their manifest by a server-side apply, which spares a field that we own."""
         return self.applied_by_hand if self.other_manager is None else self.other_manager.server_side
+
+    @property
+    def limits(self) -> Size:
+        """The autoscaler's range, with the present number in place of an annotation that is missing or no number."""
+        least, most = (_annotated(text, self.value or 0) for text in self.range)
+        return Size(least, max(most, self.value or 0))
 
     @property
     def ready_or_written(self) -> int:
@@ -128,16 +144,27 @@ def read_scaled(spec: ScheduledCapacitySpec, obj: Object, scale: Object, *, coun
     ready = _count(body, "status", "readyReplicas")
     if ready is None:
         ready = 0 if counts_ready else replicas
+    if _at(body, "spec", "providerIDList") and body.get("kind") == "MachinePool":
+        # Cluster API counts every instance of a MachinePool without Machines as ready, also one that never joined.
+        nodes = _at(body, "status", "nodeRefs")
+        ready = min(ready, len(nodes) if isinstance(nodes, list) else 0)
+    ranges = spec.capacity.active_range is not None
+    appliers = [each for key in NO_RANGE if (each := _declared_by(body, (*_ANNOTATIONS, key), annotations))]
+    wrote_range = any(manager == FIELD_MANAGER for manager, _ in _owners(body, (*_ANNOTATIONS, _MAX_SIZE)))
+    left_over = wrote_range and not ranges and not appliers
     return Target(
         head=obj.head,
         value=_count(sizes, "spec", "replicas") or 0,
         in_use=_count(body, *path.split(".")) if path else replicas,
+        existing=replicas,
         ready=ready,
+        range_left_over=left_over,
+        range_applied=any(each.server_side for each in appliers),
         range=(annotations.get(_MIN_SIZE), annotations.get(_MAX_SIZE)),
         other_manager=_declared_by(body, _REPLICAS, annotations),
         applied_by_hand=any(applies and _is_person(manager) for manager, applies in _owners(body, ("spec",))),
         shared=any(manager == FIELD_MANAGER for manager, _ in _owners(body, _REPLICAS)),
-        scaled_by=_scaled_by(body, annotations, ranges=spec.capacity.active_range is not None),
+        scaled_by=_scaled_by(body, annotations, ranges=ranges, left_over=left_over),
     )
 
 
@@ -177,13 +204,13 @@ def number_patch(spec: ScheduledCapacitySpec, value: int) -> dict[str, Any]:
     return {"spec": _with({}, _field(spec), value)}
 
 
-def _scaled_by(body: Mapping[str, Any], annotations: Mapping[str, str], *, ranges: bool) -> str:
+def _scaled_by(body: Mapping[str, Any], annotations: Mapping[str, str], *, ranges: bool, left_over: bool) -> str:
     for key in (_MIN_SIZE, _MAX_SIZE) if ranges else ():
-        if other_manager := _declared_by(body, ("metadata", "annotations", key), annotations):
+        if other_manager := _declared_by(body, (*_ANNOTATIONS, key), annotations):
             return f"{other_manager} sets {key}; remove that from {other_manager.source}"
     if annotations.get(_MANAGED_BY, "false") != "false":
         return f"an external autoscaler sets the replicas (annotation {_MANAGED_BY})"
-    if not ranges and annotations.get(_MAX_SIZE, "0") != "0":
+    if not ranges and not left_over and annotations.get(_MAX_SIZE, "0") != "0":
         remedy = f"use capacity.activeRange and capacity.inactiveRange, or remove its annotation {_MAX_SIZE}"
         return f"cluster-autoscaler sets the replicas; {remedy}"
     return ""
@@ -202,6 +229,10 @@ def _declared_by(body: Mapping[str, Any], path: tuple[str, ...], annotations: Ma
             if manager.startswith("argocd") and _at(msgspec.json.decode(last_applied), *path) is not None:
                 return FieldManager(manager, server_side=False)
     return None
+
+
+def _annotated(text: str | None, default: int) -> int:
+    return int(text) if text and text.isdecimal() and len(text) < 10 else default
 
 
 def _is_person(manager: str) -> bool:

@@ -13,6 +13,8 @@ from fivespot.contract import Resolved, late
 from fivespot.contract.handback import announced_close
 from fivespot.contract.provider import strict_instant
 from fivespot.history.record import read_history
+from fivespot.history.windows import announced_change
+from fivespot.lending.pool_size import Sizes
 from fivespot.runtime import find_condition
 
 from .decide import Plan, Snapshot
@@ -52,7 +54,8 @@ def timeliness(snapshot: Snapshot, plan: Plan) -> Timeliness:
     """Compute the deadline of the current scale-up or scale-down and whether it is met, assuming the plan succeeds."""
     stopped = plan.blocker is not None and plan.blocker.reason == Reason.STOPPED
     if plan.up:
-        return _with_window_end(snapshot, plan, _scale_up_progress(snapshot, plan, stopped=stopped))
+        times = _with_window_end(snapshot, plan, _scale_up_progress(snapshot, plan, stopped=stopped))
+        return _held_past_close(snapshot, plan, times)
     deadline = strict_instant(snapshot.stored.get("handbackDeadline"))
     back = _is_back(snapshot, plan)
     if deadline is None:
@@ -73,6 +76,18 @@ def timeliness(snapshot: Snapshot, plan: Plan) -> Timeliness:
     return Timeliness(back=back, deadline=deadline, late=reason, missed=deadline)
 
 
+def shrinks_while_up(snapshot: Snapshot, plan: Plan) -> bool:
+    """Whether replicas are leaving after a peak. That has no deadline, and counts for ``handback.timeout`` at most."""
+    written = snapshot.now if plan.write else strict_instant(snapshot.stored.get("lastWriteTime"))
+    if not plan.up or written is None or isinstance(snapshot.target, Unusable):
+        return False
+    return (snapshot.target.existing or 0) > plan.high and snapshot.now < written + _timeout(snapshot)
+
+
+def _timeout(snapshot: Snapshot) -> timedelta:
+    return timedelta(seconds=duration_seconds((snapshot.spec.handback or CapacityHandback()).timeout))
+
+
 def _stored_window_end(snapshot: Snapshot) -> datetime | None:
     return strict_instant(snapshot.stored.get("announcedClose"))
 
@@ -80,8 +95,7 @@ def _stored_window_end(snapshot: Snapshot) -> datetime | None:
 def _new_deadline(snapshot: Snapshot) -> datetime:
     """Return the deadline of a hand-back that begins now. After an outage it counts from the end of the window."""
     now = snapshot.now.replace(microsecond=0)
-    timeout = duration_seconds((snapshot.spec.handback or CapacityHandback()).timeout)
-    return min(_stored_window_end(snapshot) or now, now) + timedelta(seconds=timeout)
+    return min(_stored_window_end(snapshot) or now, now) + _timeout(snapshot)
 
 
 def _finished_scale_down(snapshot: Snapshot, plan: Plan, deadline: datetime) -> Timeliness:
@@ -96,7 +110,7 @@ def _finished_scale_down(snapshot: Snapshot, plan: Plan, deadline: datetime) -> 
 
 def _with_window_end(snapshot: Snapshot, plan: Plan, times: Timeliness) -> Timeliness:
     """Add the end of the window to a capacity that should be up, and an earlier window's deadline if it missed that."""
-    resolution = snapshot.resolution
+    resolution = plan.overrides.resolution
     stored = _stored_window_end(snapshot)
     if stored is None and plan.blocker is not None:
         # Nothing has been lent yet.
@@ -109,6 +123,21 @@ def _with_window_end(snapshot: Snapshot, plan: Plan, times: Timeliness) -> Timel
     deadline = _new_deadline(snapshot)
     stayed = snapshot.now - deadline > _READ_TOLERANCE and plan.blocker is None and not plan.changes
     return replace(times, close=close, missed=deadline if stayed else None)
+
+
+def _held_past_close(snapshot: Snapshot, plan: Plan, times: Timeliness) -> Timeliness:
+    """Make a capacity late that is up past its deadline, only because its schedule has not reported the close."""
+    resolution = plan.overrides.resolution
+    change = announced_change(resolution)
+    is_held = not isinstance(resolution, Resolved) or (change is not None and change <= snapshot.now)
+    # After a start of the manager, the provider gets its time to report.
+    is_awaited = snapshot.due_wait > 0 and late.late_reason(snapshot.stored) != late.HELD_PAST_CLOSE
+    if not is_held or is_awaited or times.close is None or times.close > snapshot.now:
+        return times
+    deadline = _new_deadline(snapshot)
+    if snapshot.now < deadline:
+        return times
+    return replace(times, deadline=deadline, late=late.HELD_PAST_CLOSE, missed=deadline)
 
 
 def _scale_up_progress(snapshot: Snapshot, plan: Plan, *, stopped: bool) -> Timeliness:
@@ -136,10 +165,9 @@ def _scale_up_progress(snapshot: Snapshot, plan: Plan, *, stopped: bool) -> Time
 def _lent_size(snapshot: Snapshot) -> int:
     """Return the minimum active size if ``status.history`` shows that the target should still be up; else 0."""
     history = read_history(snapshot.stored.get("history"))
-    capacity = snapshot.spec.capacity
     if history is None or history.current is None or history.current.unwanted is not None:
         return 0
-    return max(1, capacity.active_range.min if capacity.active_range else capacity.active_value or 0)
+    return max(1, Sizes.of(snapshot.spec).active.min)
 
 
 def _has_ready(snapshot: Snapshot, size: int) -> bool | None:

@@ -16,6 +16,7 @@ from fivespot.forecast.forecast import Period
 from fivespot.history.detail import month_of
 from fivespot.history.outcomes import Return, Start, Totals
 from fivespot.history.record import History
+from fivespot.history.replica_time import ReplicaTime
 from fivespot.history.windows import Span
 from fivespot.lending.kinds import Children
 from fivespot.schedule import Zone, load_zone
@@ -70,6 +71,7 @@ class Row:
     :param since: from when all of them that have a history are counted; None if none is in the report's time.
     :param unrecorded: those of the objects that have no history.
     :param replica_seconds: the time ready of each machine, and of each replica of a capacity.
+    :param saved_seconds: the time for which replicas of a capacity did not exist, because it was not wanted.
     :param starts: the activations that count for :attr:`up_on_time`, as ``returns`` do for :attr:`back_on_time`. Of an
         object that was never ready these are the failed ones only: it did nothing on time. A pending start is none yet,
         and the hand-back of an unreachable server is no return.
@@ -93,6 +95,7 @@ class Row:
     first_since: datetime | None = None
     not_back: Sequence[str] = ()
     gaps: Gap = NO_GAP
+    saved_seconds: int = 0
 
     @property
     def up_on_time(self) -> float | None:
@@ -253,13 +256,16 @@ def _row(record: Record, month: Month | None, start: datetime, now: datetime) ->
         return Row(record.namespace, record.name, objects, objects, None, Totals())
     if isinstance(history, History):
         total = total._replace(lacking=int(history.lacks_windows(start)))
-    replicas = total.ready_seconds
+    replicas, saved = total.ready_seconds, 0
     if record.kind.children is Children.TARGET:
-        months = record.replicas.seconds(now) if record.replicas else {}
-        replicas = sum(months.values()) if month is None else months.get(month.name, 0)
+        stored = record.replicas or ReplicaTime(now)
+        replicas, saved = (
+            sum(months.values()) if month is None else months.get(month.name, 0)
+            for months in (stored.seconds(now), stored.saved_seconds(now))
+        )
         exact = month is None or month == month.in_utc
     since = min(max(history.since, start), now)
-    return replace(_counted(record, total, replicas, since, periods), partly_utc=not exact)
+    return replace(_counted(record, total, replicas, since, periods), partly_utc=not exact, saved_seconds=saved)
 
 
 def _period_row(record: Record, period: Period, zone: Zone, now: datetime) -> Row:
@@ -282,7 +288,7 @@ def _period_row(record: Record, period: Period, zone: Zone, now: datetime) -> Ro
             parts.append(Row("", "", 0, 0, since, Totals(), gaps=~NO_GAP if touched else NO_GAP))
     total = _sum("", "", parts)
     row = _counted(record, total.totals, total.replica_seconds, since, periods)
-    return replace(row, partly_utc=total.partly_utc, gaps=total.gaps)
+    return replace(row, partly_utc=total.partly_utc, gaps=total.gaps, saved_seconds=total.saved_seconds)
 
 
 def _months(start: datetime, end: datetime, zone: Zone) -> Iterator[Month]:
@@ -336,6 +342,7 @@ def _sum(namespace: str, name: str, rows: Sequence[Row]) -> Row:
         min((row.first_since for row in rows if row.first_since is not None), default=None),
         [name for row in rows for name in row.not_back],
         reduce(or_, (row.gaps for row in rows), NO_GAP),
+        sum(row.saved_seconds for row in rows),
     )
 
 

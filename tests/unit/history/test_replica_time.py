@@ -4,7 +4,7 @@ from datetime import UTC, datetime, timedelta
 
 import pytest
 
-from fivespot.history.replica_time import advance_replica_time, read_replica_time
+from fivespot.history.replica_time import Replicas, advance_replica_time, read_replica_time
 
 pytestmark = pytest.mark.contract("E11")
 
@@ -16,7 +16,9 @@ def at(seconds):
 def counted(*steps):
     stored = None
     for second, ready in steps:
-        stored = read_replica_time({"replicas": advance_replica_time(stored, ready, at(second))})
+        stored = read_replica_time(
+            {"replicas": advance_replica_time(stored, None if ready is None else Replicas(ready), at(second))}
+        )
     return stored
 
 
@@ -40,4 +42,4 @@ def test_the_same_or_an_unknown_number_changes_nothing():
 
 @pytest.mark.parametrize("damage", [{"ready": -1}, {"since": "2027-02-01T00:00:00+01:00"}, {"months": "2027-13 1\n"}])
 def test_a_damaged_record_is_not_read(damage):
-    assert read_replica_time({"replicas": advance_replica_time(None, 1, at(0)) | damage}) is None
+    assert read_replica_time({"replicas": advance_replica_time(None, Replicas(1), at(0)) | damage}) is None

@@ -22,6 +22,7 @@ from fivespot.views.wording import count, listed, share
 
 _UNKNOWN: Final = "?"
 _OCCASIONAL: Final = (
+    "HOURS SAVED",
     "NO MANAGER",
     "MISSED STARTS",
     "TOO BRIEF",
@@ -261,6 +262,7 @@ def _cells(row: Row, zone: Zone) -> dict[str, str]:
         "OFFERED": _as_far_as_known(row, totals.offered_seconds, f"{totals.offered_seconds / 3600:.1f}"),
         "NO MANAGER": _as_far_as_known(row, totals.unmanaged_seconds, f"{totals.unmanaged_seconds / 3600:.1f}"),
         "REPLICA HOURS": f"{row.replica_seconds / 3600:.1f}",
+        "HOURS SAVED": f"{row.saved_seconds / 3600:.1f}",
         "ACTIVATIONS": str(totals.activations),
         "LATE STARTS": str(totals.late_starts),
         "MISSED STARTS": str(totals.missed_starts),
@@ -284,6 +286,7 @@ def _cells(row: Row, zone: Zone) -> dict[str, str]:
         (Gap.LENDINGS, "ACTIVATIONS", totals.activations),
         (Gap.OFFERED, "OFFERED", totals.offered_seconds),
         (Gap.REPLICAS, "REPLICA HOURS", row.replica_seconds),
+        (Gap.REPLICAS, "HOURS SAVED", row.saved_seconds),
     ):
         if gap in row.gaps:
             cells[heading] = _at_least(amount, cells[heading])
@@ -330,4 +333,5 @@ def _values(report: Report, row: Row) -> dict[str, object]:
         "hoursOffered": round(totals.offered_seconds / 3600, 4) if has_windows else None,
         "hoursWithoutManager": round(totals.unmanaged_seconds / 3600, 4) if has_windows else None,
         **({"complete": is_complete} if report.period else {}),
+        "replicaHoursSaved": None if Gap.REPLICAS in row.gaps else round(row.saved_seconds / 3600, 4),
     }

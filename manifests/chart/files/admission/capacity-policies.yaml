@@ -49,8 +49,10 @@ spec:
       messageExpression: >-
         'spec.scaleTargetRef: you may not scale ' + variables.target + ', so a ScheduledCapacity may not do it for you'
       reason: Forbidden
+    # After an edit from ranges to values, the controller removes the annotations.
     - expression: >-
-        !has(object.spec.capacity.activeRange) || ['patch', 'update'].exists(verb, authorizer.group(variables.group)
+        !(has(object.spec.capacity.activeRange) || (oldObject != null && has(oldObject.spec.capacity.activeRange)))
+        || ['patch', 'update'].exists(verb, authorizer.group(variables.group)
         .resource(variables.resource).namespace(request.namespace).name(variables.name).check(verb).allowed())
       messageExpression: >-
         'spec.capacity.activeRange: you may not annotate ' + variables.target
@@ -68,8 +70,9 @@ spec:
   validationActions: [Deny]
 ---
 # What the fleet's account may do to targets, apart from scaling them: write objects that a ScheduledCapacity of their name
-# controls, and of all others only the autoscaler's two annotations. A restored target, which has both marks and no
-# controller, can be given another ScheduledCapacity of its name than the recorded one, in the write that sizes it.
+# controls, and of all others only set the autoscaler's two annotations, or remove both.
+# A restored target, which has both marks and no controller,
+# can be given another ScheduledCapacity of its name than the recorded one, in the write that sizes it.
 # Its spec can also change without that: on OpenShift a new owner needs the right to delete, and a hand-back cannot wait.
 # Groups of --capacity-groups belong in the list below.
 apiVersion: admissionregistration.k8s.io/v1
@@ -133,7 +136,8 @@ spec:
         && object.metadata.?finalizers == oldObject.metadata.?finalizers
         && variables.annotations.all(key, key in variables.range
         || variables.oldAnnotations[?key] == optional.of(variables.annotations[key]))
-        && variables.oldAnnotations.all(key, key in variables.annotations))
+        && variables.oldAnnotations.all(key, key in variables.annotations
+        || (key in variables.range && variables.range.all(limit, !(limit in variables.annotations)))))
       message: the fleet's account changes nothing of another's object but its scale and the autoscaler's range
       reason: Forbidden
 ---

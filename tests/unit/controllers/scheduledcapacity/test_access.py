@@ -18,7 +18,7 @@ OWNED, SCALED = spec_of(owned=True), spec_of()
 POOLS = Resource(*OWNED.target.api_version.split("/"), "pools", "Pool")
 POOL = obj("pool", uid="pool-1", status={"replicas": 3})
 MISSING, FORBIDDEN = NotFoundError(404, "", "", request="get"), ForbiddenError(403, "", "", request="get")
-PLAN = Stub(write=True, share=False, low=3, high=12, value=8)
+PLAN = Stub(write=True, share=False, changes_range=False, low=3, high=12, value=8)
 
 
 @pytest.fixture

@@ -122,7 +122,9 @@ def test_the_history_counts_a_period_and_its_ready_replicas():
         status = run(*given, stored=status, after=60 * minute)
     found = totals(status)
     assert (found.ready_seconds, found.activations, found.handbacks, found.longest_teardown) == (120, 1, 1, 60)
-    assert read_replica_time(status["history"]).seconds(NOW + timedelta(hours=1)) == {"2026-03": 60 * (2 + 8 + 8 + 5)}
+    replicas, later = read_replica_time(status["history"]), NOW + timedelta(hours=1)
+    assert replicas.seconds(later) == {"2026-03": 60 * (2 + 8 + 8 + 5 + 56 * 2)}
+    assert replicas.saved_seconds(later) == {"2026-03": 60 * 56 * (8 - 2)}
 
 
 @pytest.mark.contract("E11")

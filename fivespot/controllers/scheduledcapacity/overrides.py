@@ -1,0 +1,60 @@
+"""Lays the overrides of a ScheduledCapacity over the verdict of its schedule (contract E15). Pure.
+
+The rules are those of a schedule's overrides, in :mod:`fivespot.verdicts.overrides`. Here each has an absolute end.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from dataclasses import dataclass, replace
+from datetime import datetime
+
+from fivespot.api.scheduledcapacity import ScheduledCapacitySpec
+from fivespot.contract import EffectiveVerdict, Resolution, Resolved
+from fivespot.history.windows import announced_change
+from fivespot.runtime.telemetry import EventNote
+from fivespot.verdicts.override_spec import read_overrides, read_records
+from fivespot.verdicts.overrides import OverrideRecord, OverrideState, apply_overrides
+from fivespot.verdicts.verdict import Verdict
+
+
+@dataclass(frozen=True, slots=True)
+class Overridden:
+    """The schedule, as the capacity's overrides make it.
+
+    :param resolution: whether the capacity is wanted, and until when.
+    :param records: the new ``status.overrides``.
+    :param again: the next instant at which an override starts or ends.
+    """
+
+    resolution: Resolution
+    records: tuple[OverrideRecord, ...] = ()
+    notes: tuple[EventNote, ...] = ()
+    again: datetime | None = None
+
+    @property
+    def decider(self) -> OverrideRecord | None:
+        return next((each for each in self.records if each.state is OverrideState.IN_FORCE), None)
+
+
+def overridden(
+    spec: ScheduledCapacitySpec, stored: object, resolution: Resolution, verdict: EffectiveVerdict, now: datetime
+) -> Overridden:
+    """Apply ``spec.overrides``. ``stored`` is ``status.overrides``."""
+    if not spec.overrides:
+        return Overridden(resolution)
+    change = announced_change(resolution)
+    is_overdue = change is not None and change <= now
+    base = Verdict(verdict.active, None if is_overdue else change, final=spec.kill_switch or not spec.enabled)
+    outcome = apply_overrides(read_overrides(spec.overrides), read_records(stored), base, _rule(base, change), now)
+    assert outcome.verdict is not None
+    if outcome.overridden:
+        resolution = Resolved(outcome.verdict.active, until=outcome.verdict.until)
+    elif isinstance(resolution, Resolved) and not is_overdue:
+        resolution = replace(resolution, until=outcome.verdict.until)
+    return Overridden(resolution, outcome.records, outcome.notes, outcome.again)
+
+
+def _rule(base: Verdict, change: datetime | None) -> Callable[[datetime], Verdict]:
+    """Return the schedule's future as far as its status tells: one change, and nothing after it."""
+    return lambda at: base if change is None or at < change else Verdict(not base.active, final=base.final)
