@@ -6,7 +6,7 @@ metadata:
   labels: {app.kubernetes.io/name: fivespot}
 rules:
 - apiGroups: [5spot.finos.org]
-  resources: [scheduledmachines]
+  resources: [scheduledmachines, scheduledcapacities]
   verbs: [list, watch]
 ---
 apiVersion: rbac.authorization.k8s.io/v1

@@ -28,12 +28,14 @@ from .notification_log import (
     ENDINGS,
     JOIN_BROKE_OFF,
     LOST_FOR_DAYS,
+    POOL_LATE,
     RETURN_PROBLEMS,
     AlertState,
     Booking,
     NotificationKind,
     NotificationLog,
 )
+from .pools import pool_states
 from .servers import Fleet, WatchedServer
 
 _GIVE_UP_AFTER: Final = timedelta(days=3)
@@ -48,6 +50,8 @@ def updated(log: NotificationLog, fleet: Fleet, operators: Collection[str], now:
     :param operators: the names of the operators' destinations.
     """
     watched = [state for state in _with_unconfirmed_of_deleted(log, fleet, now) if fleet.watches(state.namespace)]
+    of_pools = [state for state in watched if state.cause == POOL_LATE]
+    watched = [state for state in watched if state.cause != POOL_LATE]
     current = [state for state in watched if fleet.is_current(state.namespace)]
     with_state = {state.key for state in current}
     servers = [
@@ -59,6 +63,7 @@ def updated(log: NotificationLog, fleet: Fleet, operators: Collection[str], now:
         *(_while_stale(state, now) for state in watched if not fleet.is_current(state.namespace)),
         *_problem_states([state for state in current if state.booking is None], servers, fleet, now),
         *_booking_states(current, servers, fleet, now),
+        *(of_pools if fleet.pools is None else pool_states(of_pools, fleet.pools, now)),
     ]
     states = [_without_former_recipients(state, operators) for state in states]
     return NotificationLog(

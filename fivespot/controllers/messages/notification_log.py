@@ -74,6 +74,8 @@ LOST_FOR_DAYS: Final = "LostForDays"
 """The cause under ``NOT_JOINING`` of a server that did join, in a window that lasts for days."""
 NO_DEADLINE: Final = "NoDeadline"
 """The cause under ``CANNOT_START`` of a server that stays lent, as its schedule is unresolved and announces no end."""
+POOL_LATE: Final = "PoolLate"
+"""The cause under ``CANNOT_START`` of a ScheduledCapacity that is late in any way; see :mod:`.pools`."""
 
 
 class Booking(msgspec.Struct, frozen=True):

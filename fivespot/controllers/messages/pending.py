@@ -16,7 +16,15 @@ from typing import Final, NamedTuple
 
 from msgspec.structs import replace
 
-from .notification_log import ENDINGS, LONG_ABSENCE, LOST_FOR_DAYS, AlertState, NotificationKind, NotificationLog
+from .notification_log import (
+    ENDINGS,
+    LONG_ABSENCE,
+    LOST_FOR_DAYS,
+    POOL_LATE,
+    AlertState,
+    NotificationKind,
+    NotificationLog,
+)
 
 
 class _Debounce(NamedTuple):
@@ -45,7 +53,8 @@ _OPERATORS_INTERVAL: Final = timedelta(minutes=15)
 _OWNERS_INTERVAL: Final = timedelta(hours=2)
 """A recipient can get ``_BURST`` messages in a row, and earns one more in each interval."""
 _RESERVED_FOR_PROBLEMS: Final = 2
-"""Messages of a burst that endings may not use. A server that flaps then stays "late", and others can be reported."""
+"""Messages of a burst that endings and pools may not use. A server that flaps then stays "late", and others can
+be reported."""
 _SMALLEST_GROUP: Final = 3
 _FURTHER_WINDOWS: Final = 3
 """So many servers that fail to join together have a fault in common, and share one ending. One of them that misses so
@@ -85,6 +94,8 @@ def pending_for_operators(log: NotificationLog, destination: str, now: datetime)
         state.namespace for state in unsent if state.due and _is_node_lost(state) and now - state.due >= LONG_ABSENCE
     }
     unsent = [state for state in unsent if not _is_node_lost(state) or state.namespace in long_lost]
+    # Pools get a message of their own, once nothing is left to say of servers.
+    unsent = [state for state in unsent if state.cause != POOL_LATE] or unsent
     if _is_due(log, destination, unsent, now):
         yield PendingNotification(destination, tuple(unsent), _sharing_ending(log, unsent, destination))
 
@@ -155,7 +166,8 @@ def _is_due(log: NotificationLog, recipient: str, unsent: Sequence[AlertState], 
     messages_left = _BURST - (log.rested_at.get(recipient, now) - now) / _interval(recipient)
     problems = [_sendable_from(state) for state in unsent if state.kind not in ENDINGS]
     if problems:
-        return messages_left >= 1 and _PROBLEM_DEBOUNCE.is_over(problems, now)
+        reserved = _RESERVED_FOR_PROBLEMS if unsent[0].cause == POOL_LATE else 0
+        return messages_left >= 1 + reserved and _PROBLEM_DEBOUNCE.is_over(problems, now)
     return messages_left >= 1 + _RESERVED_FOR_PROBLEMS and _ENDING_DEBOUNCE.is_over(
         [_sendable_from(state) for state in unsent], now
     )

@@ -31,6 +31,7 @@ from fivespot.lending.servers import Server, ServerFields, read_server
 from fivespot.lending.status import Status, mapping_at, text_at, value_at
 from fivespot.runtime.objects import Key, Object, Projection
 
+from .pools import WatchedPool
 from .settings import MessageSettings
 
 _MAX_BOOKINGS: Final = 4 * MAX_RECLAIMS
@@ -135,6 +136,7 @@ class Fleet:
     :param index: the ScheduledMachines that have reclaims or unconfirmed hand-backs.
     :param unconfirmed_addresses: the namespace and address of each server with an unconfirmed hand-back.
     :param just_deleted: the last versions, by uid, of the objects that were deleted since the previous instant.
+    :param pools: the ScheduledCapacities; None while they cannot be watched.
     """
 
     servers: Mapping[Key, WatchedServer]
@@ -142,6 +144,7 @@ class Fleet:
     index: Servers
     unconfirmed_addresses: Collection[tuple[str, str]]
     just_deleted: Mapping[str, WatchedServer] = field(default_factory=dict)
+    pools: Mapping[Key, WatchedPool] | None = None
 
     @cached_property
     def occupied_addresses(self) -> Collection[tuple[str, str]]:

@@ -1,21 +1,22 @@
-"""Watches the ScheduledMachines, and caches what the messages need to know of each."""
+"""Watches the ScheduledMachines and ScheduledCapacities, and caches what the messages need to know of each."""
 
 from __future__ import annotations
 
 from dataclasses import replace
 
 from fivespot.contract import clean
-from fivespot.lending.kinds import SCHEDULED_MACHINES
+from fivespot.lending.kinds import CAPACITIES, SCHEDULED_MACHINES
 from fivespot.lending.server_view import Servers, ServerView
 from fivespot.runtime.cache import Cache
 from fivespot.runtime.objects import Change, ChangeType, Key
 
+from .pools import POOL_PROJECTION, WatchedPool, read_pool
 from .servers import PROJECTION, Fleet, WatchedServer, machine_address, read_watched
 from .settings import MessageSettings
 
 
 class FleetWatch:
-    """A watch on all ScheduledMachines, for one term of leadership."""
+    """A watch on all ScheduledMachines and ScheduledCapacities, for one term of leadership."""
 
     def __init__(self, cache: Cache, settings: MessageSettings) -> None:
         self._settings = settings
@@ -23,9 +24,13 @@ class FleetWatch:
         self._just_deleted: dict[str, WatchedServer] = {}
         self._informer = cache.informer(SCHEDULED_MACHINES, projection=PROJECTION)
         self._informer.subscribe(self._note_change)
+        self._pools: dict[Key, WatchedPool] = {}
+        self._pool_informer = cache.informer(CAPACITIES.resource, projection=POOL_PROJECTION)
+        self._pool_informer.subscribe(self._note_pool)
 
     def close(self) -> None:
         self._informer.release()
+        self._pool_informer.release()
 
     def take_snapshot(self) -> Fleet:
         readable = {each.namespace: each.synced and each.error_since is None for each in self._informer.statuses()}
@@ -36,7 +41,9 @@ class FleetWatch:
             for key, server in servers.items()
             for handback in server.binding.unconfirmed
         }
-        fleet = Fleet(servers, readable, index, unconfirmed_addresses, self._just_deleted)
+        watched = self._pool_informer.status
+        pools = dict(self._pools) if watched.synced and watched.error_since is None else None
+        fleet = Fleet(servers, readable, index, unconfirmed_addresses, self._just_deleted, pools)
         self._just_deleted = {}
         return fleet
 
@@ -45,6 +52,13 @@ class FleetWatch:
         """The reason why a watch is broken; "" if none is."""
         status = self._informer.status
         return "" if status.error_since is None else clean(str(status.last_error), 512)
+
+    def _note_pool(self, change: Change) -> None:
+        pool = read_pool(change.object)
+        if change.type is ChangeType.DELETED:
+            self._pools.pop(pool.key, None)
+        else:
+            self._pools[pool.key] = pool
 
     def _note_change(self, change: Change) -> None:
         server = read_watched(change.object, self._settings)

@@ -24,6 +24,7 @@ from .notification_log import (
     JOIN_BROKE_OFF,
     LOST_FOR_DAYS,
     NO_DEADLINE,
+    POOL_LATE,
     AlertState,
     NotificationKind,
     interleaved,
@@ -59,6 +60,7 @@ _LABELS_OF_CAUSES: Final = {
     (NotificationKind.NOT_JOINING, LOST_FOR_DAYS): "not ready for days",
     (NotificationKind.JOINED, LOST_FOR_DAYS): "ready again",
     (NotificationKind.CANNOT_START, NO_DEADLINE): "lent without a deadline",
+    (NotificationKind.CANNOT_START, POOL_LATE): "over an hour late",
     (NotificationKind.CAN_START, NO_DEADLINE): "no longer lent without a deadline",
 }
 _OWNERS_ENDINGS: Final = {
@@ -144,7 +146,7 @@ class Wording:
                 why = f"why {example.name} -n {example.namespace}"
                 command = "doctor" if most_urgent is NotificationKind.MANAGER_AWAY else why
                 closing.append(f"Cause and remedy: kubectl fivespot {command}")
-                closing.append("All servers: kubectl fivespot tree -A")
+                closing.append(f"All {_noun(example)}s: kubectl fivespot tree -A")
             closing.append(f"Times are in {self.zone.name}.")
         if self.contact:
             closing.append(f"Questions? Contact: {self.contact}")
@@ -169,7 +171,7 @@ class Wording:
         entries = []
         for state, example in zip(listed, examples, strict=True):
             owners = f"owned by {_inert(state.owners)}" if state.owners else "no owner named"
-            entry = f"{state.namespace}/{_server(state)}, {owners}"
+            entry = f"{state.namespace}/{_server(state)}" + f", {owners}" * (state.cause != POOL_LATE)
             if not said_once and kind not in ENDINGS:
                 entry += f": {self._detail(state.detail) if example is state else f'as for {example.key}'}"
             entries.append(entry)
@@ -234,14 +236,21 @@ def _examples(states: list[AlertState]) -> list[AlertState]:
 
 def _title(groups: list[_Group], *, to_owner: bool) -> str:
     first, *others = groups
+    noun = _noun(first.states[0])
     if first.servers == 1 and not others:
         state = first.states[0]
-        subject = f"Your server {state.name} is" if to_owner else f"Server {state.namespace}/{state.name} is"
+        subject = (
+            f"Your server {state.name} is" if to_owner else f"{noun.capitalize()} {state.namespace}/{state.name} is"
+        )
     elif first.servers == 1:
         subject = "1 of your servers is" if to_owner else "1 server is"
     else:
-        subject = f"{first.servers:,} {'of your ' if to_owner else ''}servers are"
+        subject = f"{first.servers:,} {'of your ' if to_owner else ''}{noun}s are"
     return ", ".join([f"{subject} {first.label}", *(f"{group.servers:,} {group.label}" for group in others)])
+
+
+def _noun(state: AlertState) -> str:
+    return "pool" if state.cause == POOL_LATE else "server"
 
 
 def _tone(most_urgent: NotificationKind) -> Tone:

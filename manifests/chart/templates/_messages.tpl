@@ -30,7 +30,7 @@ managers, so that the operators get one message. A dry run sends nothing. Takes 
 
 {{/* What the messages may read. */}}
 {{- define "fivespot.messageRules" -}}
-- {apiGroups: [5spot.finos.org], resources: [scheduledmachines], verbs: [list, watch]}
+- {apiGroups: [5spot.finos.org], resources: [scheduledmachines, scheduledcapacities], verbs: [list, watch]}
 {{- end }}
 
 {{/* All that the messages may write. Both objects are created by requests that name them. Takes the manager. */}}

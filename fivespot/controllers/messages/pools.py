@@ -1,0 +1,80 @@
+"""Follows the ScheduledCapacities, of which the operators hear when one is an hour late (contract G16). Pure.
+
+Such an alert has no ending. Its state stays in the log until a hand-back was on time, so that a pool which is late
+every night causes one message.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator, Mapping
+from datetime import datetime, timedelta
+from typing import Any, Final, NamedTuple
+
+import msgspec
+from msgspec.structs import replace
+
+from fivespot.api import ConditionType
+from fivespot.history.record import read_history
+from fivespot.lending.kinds import CAPACITIES
+from fivespot.lending.pool_size import read_next_size
+from fivespot.lending.status import Status
+from fivespot.runtime.objects import Key, Object, Projection, rfc3339
+
+from .notification_log import POOL_LATE, AlertState, NotificationKind
+
+_DELAY: Final = timedelta(hours=1)
+
+
+class _ScheduledCapacity(msgspec.Struct):
+    status: Any = None
+
+
+POOL_PROJECTION: Final = Projection.fields("messages", _ScheduledCapacity)
+
+
+class WatchedPool(NamedTuple):
+    """One version of a ScheduledCapacity.
+
+    :param key: its name has the form ``scap/NAME``, which commands accept and no server has.
+    :param due: since when it is late, or from when it will be unless its controller reports again.
+    :param last_on_time: when its last hand-back ended that was not late.
+    """
+
+    key: Key
+    uid: str
+    due: datetime | None
+    detail: str
+    last_on_time: datetime | None
+
+
+def read_pool(obj: Object) -> WatchedPool:
+    """Read an object in :data:`POOL_PROJECTION`."""
+    status = Status(obj.decode(truncate=True).get("status"))
+    history = read_history(status.history)
+    on_time = [each.gone for each in history.past() if each.gone and not each.late_handback] if history else []
+    due, detail = None, ""
+    if (late := status.condition(ConditionType.LATE)).is_true:
+        due, detail = late.since, late.message
+    elif (coming := read_next_size(status.raw)) is not None:
+        due, detail = (
+            coming.at,
+            f"it was to be resized at {rfc3339(coming.at)}, and no controller has reported that it is",
+        )
+    key = Key(obj.key.namespace, CAPACITIES.label(obj.key.name))
+    return WatchedPool(key, obj.head.uid, due, detail, max(on_time, default=None))
+
+
+def pool_states(known: Iterable[AlertState], pools: Mapping[Key, WatchedPool], now: datetime) -> Iterator[AlertState]:
+    """Yield a state for each pool that is an hour late, and for each that was reported and not on time since."""
+    states = {state.key: state for state in known}
+    for key, pool in pools.items():
+        state = states.get(key)
+        if state is not None and pool.last_on_time is not None and pool.last_on_time > state.since:
+            state = None
+        if pool.due is None or now - pool.due < _DELAY:
+            if state is not None and state.told:
+                yield replace(state, kind=None)
+            continue
+        kind = NotificationKind.CANNOT_START
+        state = state or AlertState(key.namespace, key.name, pool.uid, kind, now, problem=kind, cause=POOL_LATE)
+        yield replace(state, kind=kind, due=pool.due, detail=pool.detail)
