@@ -12,7 +12,7 @@ from typing import Final, NamedTuple
 from fivespot.api import names
 from fivespot.runtime.objects import Key, Resource
 
-from .status import text_at, value_at
+from .status import items_at, text_at, value_at
 
 
 class ScheduleId(NamedTuple):
@@ -61,6 +61,12 @@ class LendableKind:
     def label(self, name: str) -> str:
         """Name an object as commands accept it, without its namespace."""
         return name if self is MACHINES else f"{self.short_name}/{name}"
+
+
+def peak_schedules(namespace: str, body: object) -> list[ScheduleId]:
+    """Return the schedules of a ScheduledCapacity's peaks."""
+    references = (value_at(peak, "schedule") for peak in items_at(body, "spec", "capacity", "peaks"))
+    return [ScheduleId(namespace, text_at(each, "kind"), text_at(each, "name")) for each in references]
 
 
 SCHEDULED_MACHINES: Final = Resource(names.GROUP, names.VERSION, names.PLURAL, names.KIND)

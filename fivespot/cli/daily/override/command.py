@@ -6,11 +6,12 @@ from collections.abc import Awaitable, Callable, Sequence
 from contextlib import suppress
 from dataclasses import replace
 from datetime import datetime
-from typing import Any
+from typing import Any, Final, NamedTuple
 
 import click
 import msgspec
 
+from fivespot.api import Reason
 from fivespot.cli.shared.cluster.dependencies import with_dependencies
 from fivespot.cli.shared.cluster.flags import (
     ClusterFlags,
@@ -25,21 +26,33 @@ from fivespot.cli.shared.zones import in_one_zone
 from fivespot.contract import clean
 from fivespot.lending.health import REPORT_TIMEOUT
 from fivespot.lending.inputs import last_write
-from fivespot.lending.kinds import ScheduleId
+from fivespot.lending.kinds import CAPACITIES, ScheduleId
+from fivespot.lending.problems import Code, cannot_scale
 from fivespot.providers.registry import SHIPPED
 from fivespot.providers.sdk import Override
 from fivespot.runtime import ApiError, ConfigError, Key, Object, Resource
 from fivespot.runtime.objects import rfc3339
 from fivespot.schedule import Zone
-from fivespot.views.summaries import summarize_machine, summarize_schedule
+from fivespot.views.reader import find_schedule
+from fivespot.views.summaries import summarize, summarize_machine, summarize_schedule
 from fivespot.views.wall_clock import local
 
 from .deadlines import deadline_warning, opening_warning
 from .effect import describe, earlier_ends, opened_window, predict
 from .entries import FIELD_MANAGER, apply_entry, client_side_owner, entry_of, is_planned, owners, remove_entries
-from .period import just_passed_warning, lost_stop, name_by_start, read_period, replacement_warning
+from .followers import followers_of
+from .period import just_passed_warning, lost_stop, name_by_start, read_period, replacement_warning, with_absolute_end
 from .schedule import LiveSchedule, read_schedule
 from .trading import TRADING_REMEDY, bypassed_trading
+
+_CAPACITIES: Final = OPTIONAL_KINDS[CAPACITIES.resource]
+
+
+class _Row(NamedTuple):
+    """An override in a list, with the schedule in whose time zone it is shown."""
+
+    schedule: ScheduleId
+    fields: dict[str, Any]
 
 
 def set_override(
@@ -67,12 +80,15 @@ def set_override(
         now = await session.now()
         if start is None:
             now = found.free_start(now)
-        typed_in, shown_in = await zone_for_input(session, found.id), await zone_for_output(session, [found.id])
+        typed_in, shown_in = (
+            await zone_for_input(session, found.schedule_id),
+            await zone_for_output(session, [found.schedule_id]),
+        )
         begin, end = read_period(start, duration, until, now, typed_in)
         entry_name = name_by_start(active, begin or now, shown_in) if name is None else name
-        entry = Override(entry_name, active, begin or now, end, reason)
+        entry = with_absolute_end(found, Override(entry_name, active, begin or now, end, reason), now)
         effect = predict(found, entry, now, shown_in)
-        facts = {"override": entry_of(entry), "effective": effect.changes}
+        facts: dict[str, object] = {"override": entry_of(entry), "effective": effect.changes}
         # By the time that it begins, whatever makes a later override needless may be gone.
         if not (effect.changes or force or begin):
             message = f"{effect.sentence}. Not written; --force writes it all the same."
@@ -101,6 +117,10 @@ def set_override(
         else:
             outcome = "" if effect.changes else " Written all the same (--force)."
         message = f"{effect.sentence}.{outcome}"
+        if not found.is_capacity:
+            followers = await followers_of(session, found.id)
+            message = "\n".join(filter(None, (message, followers.sentence)))
+            facts |= followers._asdict()
         _report(output, found, message, "\n".join(filter(None, warnings)), **facts, written=not dry_run)
         if client_side_owner(found.body):
             click.echo(
@@ -113,6 +133,8 @@ def set_override(
 
 
 async def _outage_warning(session: Session, found: LiveSchedule, now: datetime, zone: Zone) -> str:
+    if found.is_capacity:
+        return _capacity_warning(found, now)
     left, cluster_api_left = await session.leaders(now)
     # Only a manager writes the status of a shipped kind, so a later report shows one with another Lease.
     reported = last_write(found.body, "status") if found.resource.kind in SHIPPED else None
@@ -128,9 +150,20 @@ async def _outage_warning(session: Session, found: LiveSchedule, now: datetime, 
     return f"{cause}; no machine follows this change until that is repaired"
 
 
+def _capacity_warning(found: LiveSchedule, now: datetime) -> str:
+    capacity = summarize(CAPACITIES, Object.parse(msgspec.json.encode(found.body)))
+    if (missed := capacity.health.at(now, None).problem(Code.OUT_OF_DATE)) is not None:
+        return f"{missed.message}; the pool follows this change only once that is repaired"
+    if cannot_scale(capacity.status) and capacity.status.message_reason != Reason.AWAITING_SCHEDULE:
+        return f"the pool does not follow this change as things stand: {capacity.status.message}"
+    return ""
+
+
 async def _handback_warning(
     session: Session, found: LiveSchedule, entry: Override, now: datetime, *, effective: bool
 ) -> str:
+    if found.is_capacity:
+        return ""
     warning = await deadline_warning(session, found.id, earlier_ends(found, found.overrides_with(entry), now), now)
     if entry.active and effective and not warning:
         return await opening_warning(session, found.id, opened_window(found, entry, now), now)
@@ -158,12 +191,14 @@ def clear(schedule: str, *, names: tuple[str, ...], everything: bool, output: st
             _report(output, found, f"{found.label} has no override {which}{others}", removed=[])
             return
         remaining = [entry for entry in found.overrides if entry.name not in chosen]
-        zone = await zone_for_output(session, [found.id])
+        zone = await zone_for_output(session, [found.schedule_id])
         warnings = (
             await _outage_warning(session, found, now, zone),
-            await deadline_warning(session, found.id, earlier_ends(found, remaining, now), now),
+            ""
+            if found.is_capacity
+            else await deadline_warning(session, found.id, earlier_ends(found, remaining, now), now),
         )
-        left = replace(await remove_entries(session.client, found, chosen), sources=found.sources)
+        left = replace(found, body=(await remove_entries(session.client, found, chosen)).body)
         message = f"Removed override {', '.join(chosen)}. {describe(left, left.overrides, now, zone)}."
         if planned:
             message += f" What was set with --from stays; --all or --name removes: {', '.join(planned)}."
@@ -179,13 +214,13 @@ def clear(schedule: str, *, names: tuple[str, ...], everything: bool, output: st
 def list_overrides(schedule: str | None, *, all_namespaces: bool, output: str, cluster: ClusterFlags) -> None:
     """List overrides with their state and end, of one schedule or of all."""
 
-    async def read(session: Session) -> tuple[list[dict[str, Any]], RowZones]:
+    async def read(session: Session) -> tuple[list[_Row], RowZones]:
         rows = await _rows(session, schedule, all_namespaces=all_namespaces)
-        return rows, await zones_for_rows(session, map(_schedule_of, rows))
+        return rows, await zones_for_rows(session, (row.schedule for row in rows))
 
     rows, zones = cluster.reading_ahead(discover_schedules).run(read)
     if output == "json":
-        echo_json(rows)
+        echo_json([row.fields for row in rows])
     elif rows:
         click.echo(_table(rows, zones), nl=False)
     else:
@@ -203,14 +238,16 @@ def _report(output: str, found: LiveSchedule, message: str, warning: str = "", /
             warn(line)
 
 
-async def _rows(session: Session, schedule: str | None, *, all_namespaces: bool) -> list[dict[str, Any]]:
+async def _rows(session: Session, schedule: str | None, *, all_namespaces: bool) -> list[_Row]:
     kind, _, name = (schedule or "").partition("/")
     namespace = "" if all_namespaces else session.namespace
     if "/" in name:
         namespace, (kind, _, name) = kind, name.partition("/")
     kinds = await session.schedule_kinds()
+    if kind or await session.resource(CAPACITIES.resource.group_kind):
+        kinds = [*kinds, _CAPACITIES]
     if schedule and name and named_kind(kinds, kind) is None and named_kind(list(OPTIONAL_KINDS.values()), kind):
-        # Raises an error for a set or a capacity, and names its schedule.
+        # Raises an error for a set, and names its schedule.
         await read_target(session, schedule)
     rows = []
     for resource in [find_kind(kinds, kind)] if kind else await _readable(session, kinds, namespace):
@@ -222,7 +259,7 @@ async def _rows(session: Session, schedule: str | None, *, all_namespaces: bool)
         for found in schedules:
             if name in ("", found.key.name):
                 managers = owners(found.body)
-                rows += [_row(found, entry, managers) for entry in found.entries]
+                rows += [_Row(found.schedule_id, _fields(found, entry, managers)) for entry in found.entries]
     return rows
 
 
@@ -241,7 +278,7 @@ async def _readable(session: Session, kinds: Sequence[DiscoveredKind], namespace
     return [each.resource for each in kinds if each.resource not in errors]
 
 
-def _row(found: LiveSchedule, entry: dict[str, Any], managers: dict[str, tuple[str, ...]]) -> dict[str, Any]:
+def _fields(found: LiveSchedule, entry: dict[str, Any], managers: dict[str, tuple[str, ...]]) -> dict[str, Any]:
     reports = found.status.get("overrides")
     report = next((r for r in reports or () if isinstance(r, dict) and r.get("name") == entry.get("name")), {})
     return {
@@ -257,16 +294,12 @@ def _row(found: LiveSchedule, entry: dict[str, Any], managers: dict[str, tuple[s
     }
 
 
-def _schedule_of(row: dict[str, Any]) -> ScheduleId:
-    return ScheduleId(row["namespace"], *row["schedule"].split("/"))
-
-
-def _table(rows: list[dict[str, Any]], zones: RowZones) -> str:
+def _table(rows: list[_Row], zones: RowZones) -> str:
     columns = ("namespace", "schedule", "name", "active", "state", "from", "until", "managers", "reason")
     lines = [[column.upper() for column in columns]]
-    for row in rows:
+    for schedule, row in rows:
         shown = {**row, "active": "on" if row["active"] else "off", "managers": ",".join(row["managers"])}
-        shown |= {column: zones.in_zone(_schedule_of(row), str(row[column] or "")) for column in ("from", "until")}
+        shown |= {column: zones.in_zone(schedule, str(row[column] or "")) for column in ("from", "until")}
         lines.append(["" if shown[column] is None else clean(str(shown[column]), 256) for column in columns])
     text = table(lines)
     return text + zones.note(text)
@@ -282,17 +315,26 @@ def _run(schedule: str, cluster: ClusterFlags, work: Callable[[Session, LiveSche
         if named_kind([SCHEDULED_MACHINE, *OPTIONAL_KINDS.values()], kind) is None:
             # A mistyped kind must not be taken for a namespace.
             find_kind(await session.schedule_kinds(), kind)
-        target, obj = await read_target(session, schedule)
+        target, obj = await read_target(session, schedule, also=[_CAPACITIES])
         if target.is_machine:
             raise ConfigError(
                 f"{schedule} is a machine, and overrides belong to schedules: name "
                 f"{summarize_machine(obj).schedule.label}, or keep this machine as it is with fivespot hold"
             )
-        sources = []
-        # If the dependencies cannot be read, the effect is predicted from the schedule's own status.
-        with suppress(ConfigError, ApiError):
-            first = ScheduleId(target.key.namespace, target.resource.kind, target.key.name)
-            sources = [each.decode() for each in (await with_dependencies(session, first, obj))[1:]]
-        await work(session, LiveSchedule(target.resource, target.key, obj.decode(), sources))
+        await work(session, await _with_sources(session, LiveSchedule(target.resource, target.key, obj.decode()), obj))
 
     cluster.reading_ahead(discover_schedules, leases).run(find_and_work)
+
+
+async def _with_sources(session: Session, found: LiveSchedule, obj: Object) -> LiveSchedule:
+    """Add what an object depends on. If that cannot be read, the effect is predicted from its own status."""
+    with suppress(ConfigError, ApiError):
+        if not found.is_capacity:
+            return replace(
+                found, sources=[each.decode() for each in (await with_dependencies(session, found.id, obj))[1:]]
+            )
+        if (schedule := await find_schedule(session, found.schedule_id)) is not None:
+            resource = find_kind(await session.schedule_kinds(), found.schedule_id.kind)
+            follows = await _with_sources(session, LiveSchedule(resource, schedule.key, schedule.decode()), schedule)
+            return replace(found, follows=follows)
+    return found

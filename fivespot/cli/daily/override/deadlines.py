@@ -5,9 +5,7 @@ A deadline counts from ``close``, the end of the schedule's window. The hand-bac
 
 from __future__ import annotations
 
-from collections import defaultdict
 from collections.abc import Mapping
-from contextlib import suppress
 from datetime import datetime, timedelta
 from math import ceil
 
@@ -21,12 +19,11 @@ from fivespot.forecast.lending import (
     usual_shutdown,
 )
 from fivespot.lending.kinds import ScheduleId
-from fivespot.providers.references import Target, negated_by
 from fivespot.runtime import ApiError, ConfigError, Object
-from fivespot.views.summaries import summarize_machine, summarize_schedule
+from fivespot.views.summaries import summarize_machine
 from fivespot.views.wording import count, listed
 
-from .dependents import possible_dependents
+from .followers import machines_lent_by
 
 
 async def deadline_warning(session: Session, schedule: ScheduleId, ends: Mapping[bool, datetime], now: datetime) -> str:
@@ -38,7 +35,7 @@ async def deadline_warning(session: Session, schedule: ScheduleId, ends: Mapping
     own_schedules: set[ScheduleId] = set()
     try:
         for verdict, close in ends.items():
-            for machine in await _machines_lent_by(session, schedule, verdict):
+            for machine in await machines_lent_by(session, schedule, verdict):
                 if (notice := _notice_missed(machine, close, now)) is not None:
                     is_local = machine.key.namespace == schedule.namespace
                     notices[machine.key.name if is_local else str(machine.key)] = notice
@@ -91,29 +88,6 @@ async def opening_warning(session: Session, schedule: ScheduleId, window: Window
             "short for spec.handback. Choose a later end."
         )
     return " ".join(sentences)
-
-
-async def _machines_lent_by(session: Session, schedule: ScheduleId, verdict: bool) -> list[Object]:
-    """List the machines that a verdict of a schedule helps to lend, also through other schedules and mirrors."""
-    helps = defaultdict(list)
-    for other, obj in (await possible_dependents(session, schedule.namespace)).items():
-        under_not = negated_by(Target(other.namespace, other.kind, other.name), obj.decode(truncate=True))
-        for source in summarize_schedule(other.kind, obj).sources:
-            is_negated = Target(source.namespace, source.kind, source.name) in under_not
-            for active in (True, False):
-                helps[source, active].append((other, active != is_negated))
-    helped = set()
-    pending = [(schedule, verdict)]
-    while pending:
-        state = pending.pop()
-        helped.add(state)
-        pending += helps.pop(state, [])
-    machines: list[Object] = []
-    for namespace in sorted({each.namespace for each, _ in helped}):
-        # The right to override a schedule does not include the right to list machines.
-        with suppress(ApiError):
-            machines += await session.machines(namespace)
-    return [machine for machine in machines if (summarize_machine(machine).schedule, True) in helped]
 
 
 def _notice_missed(machine: Object, close: datetime, now: datetime) -> timedelta | None:

@@ -22,7 +22,7 @@ if TYPE_CHECKING:
 
 @click.group(cls=SuggestingGroup)
 def override() -> None:
-    """Decide by hand what a schedule says, for a limited time.
+    """Decide by hand what a schedule says, or whether one pool is up, for a limited time.
 
     An override is an entry of spec.overrides. It ends by itself; then the schedule decides again.
 
@@ -30,6 +30,7 @@ def override() -> None:
     fivespot override set tbss/office-hours --on --until 20:00 --reason "release 4.2"
     fivespot override set tbss/office-hours --off --for 2h
     fivespot override set tbss/office-hours --off --from 2027-12-24 --until "2028-01-03 08:00"
+    fivespot override set scap/workers --on --until 23:00
     fivespot override list
     fivespot override clear tbss/office-hours
     """
@@ -89,6 +90,9 @@ def set_override(**options: Unpack[_SetOptions]) -> None:
 
     An override that lends machines during the sessions of a market under a composite's not is refused without --force.
     So is one without --name or --from that would replace an earlier --off with a later end.
+
+    An override of a ScheduledCapacity, as scap/NAME, moves only that pool. It is stored with an instant as its end, and
+    cannot hold forever.
 
     Only this entry is written, by server-side apply, so overrides of other people and of a Git repository stay.
     """

@@ -2,16 +2,18 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
 from datetime import datetime
 
 from fivespot.cli.shared.time_flags import passed_start, read_duration, read_from, read_until
 from fivespot.cli.shared.zones import stamp
 from fivespot.providers.sdk import Override
+from fivespot.runtime import ConfigError
 from fivespot.schedule import Zone
 from fivespot.verdicts.overrides import OverrideState, Until
 from fivespot.views.wall_clock import local
 
-from .schedule import LiveSchedule
+from .schedule import LiveSchedule, verdict_at
 
 
 def read_period(
@@ -25,6 +27,23 @@ def read_period(
     if duration is not None:
         return begin, (begin or now) + read_duration(duration)
     return begin, read_until(until or "nextTransition", now, zone, begin)
+
+
+def with_absolute_end(capacity: LiveSchedule, override: Override, now: datetime) -> Override:
+    """Give the override of a ScheduledCapacity an instant as its end. That of a schedule stays as it is.
+
+    :raises ConfigError: it is to hold forever, or until a change that its schedule does not announce.
+    """
+    if not capacity.is_capacity or isinstance(override.until, datetime):
+        return override
+    if override.until == "forever":
+        raise ConfigError(f"an override of {capacity.label} needs an end; give --for or --until, or else edit its spec")
+    verdict = verdict_at(capacity.rule(now), override.begin or now)
+    if verdict is not None and verdict.final:
+        raise ConfigError(f"{capacity.label} is switched off by {verdict.message}, which outranks overrides")
+    if verdict is None or verdict.until is None or verdict.until <= (override.begin or now):
+        raise ConfigError(f"no next change of {capacity.schedule_id.label} is known; give --for or --until")
+    return replace(override, until=verdict.until)
 
 
 def name_by_start(active: bool, begin: datetime, zone: Zone) -> str:
@@ -60,7 +79,8 @@ def lost_stop(schedule: LiveSchedule, override: Override, now: datetime, zone: Z
     if old_end is not None and old_end <= new_end:
         return ""
     how_long = f"until {stamp(zone, old_end)}" if old_end else "with no known end"
-    return f"this would replace override {old.name}, which keeps the schedule off {how_long}"
+    subject = "pool" if schedule.is_capacity else "schedule"
+    return f"this would replace override {old.name}, which keeps the {subject} off {how_long}"
 
 
 def replacement_warning(schedule: LiveSchedule, override: Override, now: datetime, zone: Zone) -> str:

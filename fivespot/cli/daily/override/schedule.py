@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
 from datetime import datetime, timedelta
+from functools import partial
 from typing import Any, Final
 
 from fivespot.api import InvalidObject, validate
@@ -13,7 +14,8 @@ from fivespot.api.overrides import OverrideEntry
 from fivespot.contract import clean
 from fivespot.forecast.schedules import Schedule
 from fivespot.forecast.stored import stored_rule
-from fivespot.lending.kinds import ScheduleId
+from fivespot.lending.inputs import STOPS
+from fivespot.lending.kinds import CAPACITIES, ScheduleId
 from fivespot.lending.status import items_at
 from fivespot.providers.references import section
 from fivespot.providers.registry import SHIPPED
@@ -22,7 +24,7 @@ from fivespot.providers.sdk.status import INVALID_SPEC
 from fivespot.runtime import Client, ConfigError, Key, NotFoundError, Resource, find_condition
 from fivespot.runtime.objects import parse_rfc3339
 from fivespot.verdicts.override_spec import read_overrides, read_records
-from fivespot.verdicts.overrides import OverrideState
+from fivespot.verdicts.overrides import OverrideState, OverrideTimeline
 
 _DERIVED: Final = ("CompositeSchedule", "ManualSchedule", "MirroredSchedule")
 """Kinds that may change before the time that they announce, because a switch or a query below them does."""
@@ -33,15 +35,26 @@ _WITHOUT_DATA: Final = (ProviderReason.CALENDAR_EXHAUSTED, ProviderReason.FEED_U
 
 @dataclass(frozen=True, slots=True)
 class LiveSchedule:
-    """A schedule object as read from the API server.
+    """An object that takes overrides, as read from the API server: a schedule, or a ScheduledCapacity.
 
     :param sources: the objects that it depends on, if they could be read.
+    :param follows: the schedule of a ScheduledCapacity, if that could be read.
     """
 
     resource: Resource
     key: Key
     body: Mapping[str, Any]
     sources: Sequence[Mapping[str, Any]] = ()
+    follows: LiveSchedule | None = None
+
+    @property
+    def is_capacity(self) -> bool:
+        return self.resource == CAPACITIES.resource
+
+    @property
+    def schedule_id(self) -> ScheduleId:
+        """The schedule that it is, or that it follows."""
+        return CAPACITIES.schedule_of(self.key.namespace, self.body) if self.is_capacity else self.id
 
     @property
     def id(self) -> ScheduleId:
@@ -120,7 +133,24 @@ class LiveSchedule:
         Where it depends on objects that cannot be read or on a source outside the cluster, its status is used: the
         verdict now, and the next change that it announces.
         """
+        if self.is_capacity:
+            return self._rule_of_capacity(now)
         return self._rule_from_spec(now) or self._rule_from_status()
+
+    def _rule_of_capacity(self, now: datetime) -> Callable[[datetime], Verdict] | None:
+        """Build the rule from its switches, or else from its schedule with the overrides that this has."""
+        for field, stops in STOPS.items():
+            if self.spec.get(field) is stops:
+                return lambda _: Verdict(False, message=f"spec.{field}", final=True, foreseen=True)
+        if self.follows is None or (own := self.follows.rule(now)) is None:
+            return None
+        records = self.follows.records.values()
+
+        def rule(at: datetime) -> Verdict:
+            timeline = OverrideTimeline(records, partial(verdict_at, own), at)
+            return Verdict(bool(next(timeline.stretches()).active), timeline.next_change(), foreseen=own(at).foreseen)
+
+        return rule
 
     @property
     def _stored(self) -> Schedule:

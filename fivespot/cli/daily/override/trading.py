@@ -26,8 +26,10 @@ TRADING_REMEDY: Final = "if the market is closed then, say so in its holidays or
 
 async def bypassed_trading(session: Session, found: LiveSchedule, override: Override, now: datetime) -> str:
     """Return a sentence that names the markets whose trading hours the override bypasses; "" if there are none."""
+    # The override of a capacity replaces the verdict of its schedule, for nothing else that builds on that.
+    alone, found = found.is_capacity, found.follows or found
     try:
-        objects = await possible_dependents(session, found.key.namespace)
+        objects = {} if alone else await possible_dependents(session, found.key.namespace)
         dependents = [each.decode(truncate=True) for each in objects.values()]
         bodies = _without_repeats([{**found.body, "kind": found.resource.kind}, *found.sources, *dependents])
         schedules = find_schedules(bodies)

@@ -159,7 +159,7 @@ async def _warn_of_other_kinds(session: Session, schedule: ScheduleId) -> None:
 def _only_for_machines(kind: LendableKind, key: Key) -> str:
     stop = """--type merge -p '{"spec":{"enabled":false}}'"""
     return (
-        "cannot be held or reclaimed. To keep it up or down for a time, change its schedule with fivespot override; "
+        "cannot be held or reclaimed. To keep it up or down for a time, run fivespot override set; "
         "to take it back (a GitOps tool undoes this if its manifest has enabled): "
         f"kubectl -n {key.namespace} patch {kind.short_name} {key.name} {stop} --field-manager=emergency"
     )

@@ -15,7 +15,7 @@ from fivespot.cli.daily.report.formats import as_csv, as_json, as_text
 from fivespot.cli.daily.report.png import draw
 from fivespot.cli.setup.demo.sample import HOURS, STAND_INS
 from fivespot.history.record import read_history
-from fivespot.history.replica_time import advance_replica_time, read_replica_time
+from fivespot.history.replica_time import Replicas, advance_replica_time, read_replica_time
 from fivespot.lending.kinds import CAPACITIES, MACHINES
 from fivespot.providers.registry import shipped_resource
 from fivespot.views.report.record import Record
@@ -68,6 +68,7 @@ def test_a_month_is_added_up_with_the_margins_that_would_have_been_enough() -> N
         "silentHandbacks": 0,
         "briefStays": None,
         "hoursOffered": None,
+        "replicaHoursSaved": 0,
         "hoursWithoutManager": None,
     }
     assert (days["withoutRecord"], days["since"], days["onTime"]) == (1, None, None)
@@ -85,7 +86,7 @@ def test_the_replicas_of_a_capacity_count_in_the_month_in_which_they_were_ready(
     stored = None
     for at, ready in (("01-31T22", 40), ("01-31T23", None), ("02-01T01", 7)):
         now = datetime.fromisoformat(f"2027-{at}:00Z")
-        stored = read_replica_time({"replicas": advance_replica_time(stored, ready, now)})
+        stored = read_replica_time({"replicas": advance_replica_time(stored, Replicas(ready), now)})
     pool = replace(record("pool"), kind=CAPACITIES, replicas=stored)
     report = build_report([pool, FLEET[1]], month, "machine", NOW)
     total = as_json(report)["total"]

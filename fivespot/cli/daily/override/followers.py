@@ -1,0 +1,84 @@
+"""Finds the machines and pools that follow a schedule, also through other schedules and mirrors."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from contextlib import suppress
+from typing import NamedTuple
+
+from fivespot.cli.shared.cluster.session import Session
+from fivespot.lending.kinds import CAPACITIES, ScheduleId, peak_schedules
+from fivespot.providers.references import Target, negated_by
+from fivespot.runtime import ApiError, ConfigError, Object
+from fivespot.views.summaries import LendingSummary, summarize, summarize_machine, summarize_schedule
+from fivespot.views.wording import count, listed
+
+from .dependents import possible_dependents
+
+
+class Followers(NamedTuple):
+    """The names of the machines and pools that an override of a schedule can move."""
+
+    machines: list[str]
+    pools: list[str]
+
+    @property
+    def sentence(self) -> str:
+        """Count them and name a few; "" if there are none."""
+        groups = (("machine", self.machines), ("pool", self.pools))
+        parts = [f"{count(len(names), noun)} ({listed(names)})" for noun, names in groups if names]
+        return f"It applies to {' and '.join(parts)}." if parts else ""
+
+
+async def followers_of(session: Session, schedule: ScheduleId) -> Followers:
+    """Return the followers that the user may list, without those that are switched off."""
+
+    def name(each: LendingSummary) -> list[str]:
+        switches = each.inputs.own.switches
+        if switches.kill_switch or not switches.enabled:
+            return []
+        return [each.key.name if each.key.namespace == schedule.namespace else str(each.key)]
+
+    machines: list[str] = []
+    pools: list[str] = []
+    with suppress(ApiError, ConfigError):
+        schedules = {each for each, _ in await _helped(session, schedule, True)}
+        for namespace in sorted({each.namespace for each in schedules}):
+            with suppress(ApiError, ConfigError):
+                for machine in map(summarize_machine, await session.machines(namespace)):
+                    machines += name(machine) if machine.schedule in schedules else []
+            with suppress(ApiError):
+                for obj in await session.objects(CAPACITIES.resource, namespace):
+                    pool = summarize(CAPACITIES, obj)
+                    followed = {pool.schedule, *peak_schedules(namespace, obj.decode(truncate=True))}
+                    pools += name(pool) if followed & schedules else []
+    return Followers(machines, pools)
+
+
+async def machines_lent_by(session: Session, schedule: ScheduleId, verdict: bool) -> list[Object]:
+    """List the machines that a verdict of a schedule helps to lend."""
+    helped = await _helped(session, schedule, verdict)
+    machines: list[Object] = []
+    for namespace in sorted({each.namespace for each, _ in helped}):
+        # The right to override a schedule does not include the right to list machines.
+        with suppress(ApiError):
+            machines += await session.machines(namespace)
+    return [machine for machine in machines if (summarize_machine(machine).schedule, True) in helped]
+
+
+async def _helped(session: Session, schedule: ScheduleId, verdict: bool) -> set[tuple[ScheduleId, bool]]:
+    """Return a verdict of a schedule, and the verdicts of other schedules that it helps to bring about."""
+    helps = defaultdict(list)
+    for other, obj in (await possible_dependents(session, schedule.namespace)).items():
+        under_not = negated_by(Target(other.namespace, other.kind, other.name), obj.decode(truncate=True))
+        for source in summarize_schedule(other.kind, obj).sources:
+            is_negated = Target(source.namespace, source.kind, source.name) in under_not
+            for active in (True, False):
+                helps[source, active].append((other, active != is_negated))
+    helped = set()
+    pending = [(schedule, verdict)]
+    while pending:
+        state = pending.pop()
+        helped.add(state)
+        pending += helps.pop(state, [])
+    return helped
