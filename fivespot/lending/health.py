@@ -24,6 +24,7 @@ from .bookings import first_booking
 from .controls import CAUSES
 from .deadline import NO_DEADLINE, Deadline, DeadlineState, reported_deadline
 from .host_status import HostStatus
+from .pool_size import read_next_size
 from .problems import (
     SCHEDULE_FAILS,
     SCHEDULE_MISSING,
@@ -104,12 +105,14 @@ class Awaited(NamedTuple):
     :param follows: the schedule decides whether the object is lent, because nothing outranks it.
     :param verdict: the verdict of that schedule on which the status rests; None if that is not known.
     :param created: of an object without a status.
+    :param resize: when the size of a capacity is to change.
     """
 
     follows: bool = False
     verdict: bool | None = None
     grace_end: datetime | None = None
     created: datetime | None = None
+    resize: datetime | None = None
 
     def missed(self, schedule: Announced | None, now: datetime) -> Problem | None:
         """Return an ``OutOfDate`` problem if a status update is overdue.
@@ -129,6 +132,7 @@ class Awaited(NamedTuple):
                 f"no controller has reported that schedule {name} changed at",
             ),
             (to_change, OutOfDateReason.SCHEDULE, f"schedule {name} has not changed as announced for"),
+            (self.resize, OutOfDateReason.OWN, "no controller has reported the change of its size that was due at"),
         ):
             if due is not None and due < limit:
                 because = schedule.because if schedule and reason is OutOfDateReason.SCHEDULE else ""
@@ -396,7 +400,8 @@ def _expected_updates(status: Status, codes: set[Code], state: State) -> Awaited
         and all(each.reason != Reason.MEMBER_EDITED for each in status.host_notes)
     ):
         verdict = True
-    return Awaited(follows, verdict if follows else None, status.next_cleanup if state is State.GRACE else None)
+    grace_end, coming = status.next_cleanup if state is State.GRACE else None, read_next_size(status.raw)
+    return Awaited(follows, verdict if follows else None, grace_end, resize=coming.at if coming else None)
 
 
 def _grade(status: Status, codes: set[Code], *, settled: bool) -> Grade:

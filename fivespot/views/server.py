@@ -20,6 +20,7 @@ from fivespot.lending.health import REPORT_TIMEOUT, Health, with_missed_booking
 from fivespot.lending.host_status import LentServer
 from fivespot.lending.inputs import LendingInputs
 from fivespot.lending.kinds import MACHINES, LendableKind
+from fivespot.lending.pool_size import NextSize, read_next_size
 from fivespot.lending.problems import Code, Problem, cannot_scale
 from fivespot.lending.silence import heard_stop_times
 from fivespot.lending.state import State
@@ -32,6 +33,7 @@ from fivespot.views.blockers import (
     idle_controller,
     is_late_unreported,
     listed_twice,
+    manager_has_left,
     not_joined,
 )
 from fivespot.views.shown_problems import server_to_check, shown_problems, with_changed_host_id
@@ -70,6 +72,7 @@ class ServerState:
 
     :param health: that of ``status``. :meth:`at` adds what only a clock and other objects show.
     :param now: the instant that :meth:`at` was given.
+    :param manager_left: of a set or a capacity, the Lease of the manager, which runs most schedules, has lapsed.
     """
 
     kind: LendableKind
@@ -77,12 +80,13 @@ class ServerState:
     inputs: LendingInputs
     health: Health
     now: datetime | None = None
+    manager_left: bool = False
 
     def at(self, now: datetime, related: RelatedObjects) -> Self:
         """Return the state at an instant. Of a set or a capacity, only the schedule counts beside the clock."""
         health = self.health.at(now, related.schedule)
         if self.kind is not MACHINES:
-            return replace(self, health=health, now=now)
+            return replace(self, health=health, now=now, manager_left=manager_has_left(self.status, related.leaders))
         health = with_changed_host_id(health, self.status.unconfirmed, self.inputs.server)
         health = with_missed_booking(health, self.status, self.inputs.own.reclaims, now)
         health = ServerState(self.kind, self.status, self.inputs, health)._with_blockers(related, now)
@@ -169,6 +173,12 @@ class ServerState:
         if (blocked := health.problem(Code.BLOCKED)) is not None:
             return Blocker(blocked.reason)
         return Blocker.SERVER if self._fails else None
+
+    @property
+    def next_size(self) -> NextSize | None:
+        """The next size of a capacity, unless its report is not current or nothing may be there to bring it about."""
+        is_followed = self.health.current and self.blocker is None and not self.manager_left
+        return read_next_size(self.status.raw) if is_followed else None
 
     @property
     def stuck(self) -> bool:

@@ -20,9 +20,9 @@ from fivespot.lending.controls import Want
 from fivespot.lending.former_names import is_leaving
 from fivespot.lending.health import REPORT_TIMEOUT, Announced, Health, health_of
 from fivespot.lending.inputs import last_edit, read_inputs
-from fivespot.lending.kinds import MACHINES, Children, LendableKind, ScheduleId
+from fivespot.lending.kinds import CAPACITIES, MACHINES, Children, LendableKind, ScheduleId
 from fivespot.lending.owners import Owners, owners_of
-from fivespot.lending.problems import Code, Problem
+from fivespot.lending.problems import Code, Problem, cannot_scale
 from fivespot.lending.set_counts import describe_changes
 from fivespot.lending.status import Status, items_at, mapping_at, read_instant, text_at, value_at
 from fivespot.runtime import Key, Object
@@ -30,6 +30,7 @@ from fivespot.runtime.objects import group_of, rfc3339
 from fivespot.views.blockers import FaultBelow, stale_schedule
 from fivespot.views.facts import Claim, Fact
 from fivespot.views.plain_words import plain
+from fivespot.views.pools import next_line, size_line
 from fivespot.views.schedule_warnings import own_warnings, schedule_warnings, warnings_for_machines
 from fivespot.views.server import ServerState, Word
 from fivespot.views.shown_problems import (
@@ -231,7 +232,15 @@ class LendingSummary(ServerState):
     @property
     def headline(self) -> str:
         """The state in one line."""
+        if self.kind is CAPACITIES:
+            return "; ".join(filter(None, (self.pool_trouble, size_line(self), next_line(self))))
         return "; ".join(filter(None, (self._report(), receipt_line(self.health))))
+
+    @property
+    def pool_trouble(self) -> str:
+        """What there is to say of a capacity beside its size; its whole report if that has no size."""
+        is_plain = size_line(self) and not (self.problems or self.paused or cannot_scale(self.status))
+        return "" if is_plain else self._report()
 
     def _report(self) -> str:
         """The problems and any reclaim, else a hold, pause or administrator's stop, else the controller's message."""

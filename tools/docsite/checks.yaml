@@ -78,9 +78,11 @@ machines:
   finds: >-
     A machine, set or capacity has failed, is [late](../guides/handback.md#late), is not confirmed to be back, has
     [missed its start](../guides/handback.md#a-missed-start), is not launchable, is ignored or is
-    [blocked](why.md#what-blocks-a-machine); a machine is due back while its schedule gives no verdict; a hold or reclaim has no end; or one server is named twice. Notes, which
+    [blocked](why.md#what-blocks-a-machine); a machine is due back while its schedule gives no verdict; a hold or reclaim has no end; one server is named twice;
+    or a pool could not grow again, because of its version or an unknown node size. Notes, which
     fail no check, suggest the guard and [a reservation for the owner](#the-owners-reservation).
-  codes: [FleetObjectIgnored, FleetObjectInTrouble, MemberRefused, MemberNameTaken, ServerLentTwice, MachineFailed,
+  codes: [FleetObjectIgnored, FleetObjectInTrouble, PoolVersionSkew, PoolCannotGrow,
+    MemberRefused, MemberNameTaken, ServerLentTwice, MachineFailed,
     MachineStuck, HandbackLate, HandbackDue, MachineIgnored, NotLaunchable, WorkloadAccessFailed, MemberEdited, MemberKept,
     WaitingForServer, ServerTakenBack, SetMissing, MachinePending, NotConfirmed, Blocked, HandbackAtRisk, StartMissed,
     HeldForever, ReclaimedForever, ServerShared, AddressShared, SameInfrastructure, NoGuard, NoReservation]

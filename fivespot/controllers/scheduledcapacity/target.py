@@ -209,7 +209,7 @@ def _scaled_by(body: Mapping[str, Any], annotations: Mapping[str, str], *, range
         if other_manager := _declared_by(body, (*_ANNOTATIONS, key), annotations):
             return f"{other_manager} sets {key}; remove that from {other_manager.source}"
     if annotations.get(_MANAGED_BY, "false") != "false":
-        return f"an external autoscaler sets the replicas (annotation {_MANAGED_BY})"
+        return f"an external autoscaler sets the replicas; turn that off, and remove its annotation {_MANAGED_BY}"
     if not ranges and not left_over and annotations.get(_MAX_SIZE, "0") != "0":
         remedy = f"use capacity.activeRange and capacity.inactiveRange, or remove its annotation {_MAX_SIZE}"
         return f"cluster-autoscaler sets the replicas; {remedy}"

@@ -189,10 +189,23 @@ class MachineRow(_Row, frozen=True, tag="machine"):
 
 
 class CapacityRow(MachineRow, frozen=True, tag="capacity"):
-    """An object that lends by scaling a target, which is given as ``KIND/NAME``."""
+    """An object that lends by scaling a target, which is given as ``KIND/NAME``.
+
+    :param label: its state in a word for pools.
+    :param size: the size that is wanted, with its cause.
+    :param next_size: what happens at ``next_at``; ``next_up`` says whether it grows then.
+    :param overridden: it has an override that is not over, of which the forecast of its schedule knows nothing.
+    """
 
     kind: str = ""
     target: str = ""
+    label: str = ""
+    size: str = ""
+    ready_replicas: int | None = None
+    next_at: int | None = None
+    next_up: bool = False
+    next_size: str = ""
+    overridden: bool = False
 
 
 class ScheduleRow(_Row, frozen=True, tag="schedule"):

@@ -156,7 +156,7 @@ export function fleetTable(groups, { zone, now }) {
       "tr",
       { "data-key": key },
       h("th", { scope: "row" }, h("a", { href: href({ view: "", namespace }) }, namespace)),
-      h("td", h("a", { href: href({ view: "", namespace, cluster }) }, cluster || "(none)")),
+      h("td", h("a", { href: href({ view: "", namespace, cluster }) }, cluster || (machines.every(({ type }) => type === "capacity") ? "Pools" : "(none)"))),
       h(
         "td.now",
         answers(machines).map((answer) => h("div", h("b", number(answer.n)), rest({ ...answer, exceptions: [] }), meter(answer))),

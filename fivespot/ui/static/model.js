@@ -51,6 +51,7 @@ export const verdictWord = (active, reason) =>
 export function status(row) {
   const { problem, state, reason, pinned, word } = row;
   if (problem) return { tone: problem.kind, label: problem.label ?? LABELS[problem.kind] };
+  if (row.type === "capacity") return { tone: state, label: pinned || row.label[0].toUpperCase() + row.label.slice(1) };
   if (word === LENT && state === "grace") return { tone: state, label: "Lent (grace)" };
   if (word === BACK) return { tone: "down", label: pinned || LABELS.down };
   if (word === LENT_BY_OTHER) return { tone: "down", label: "Lent by another" };
@@ -116,13 +117,17 @@ export function assess(schedules, now) {
     for (const machine of schedule.machines) {
       machine.shownProblems = machine.shown ?? [];
       machine.problem = machine.shownProblems[0];
-      machine.change = comingChanges(machine, now, 1)[0] ?? null;
+      machine.change = (machine.type === "capacity" ? nextSize(machine, now) : comingChanges(machine, now, 1))[0] ?? null;
     }
   }
 }
 
+/** The change of a pool's size that its controller has announced, as a list of at most one {at, up}. */
+const nextSize = ({ next_at: at, next_up: up = false }, now) => (at > now ? [{ at, up }] : []);
+
 /** When a machine comes and goes, as far as that is known: at most `most` times {at, up}. */
 export function comingChanges(machine, now, most) {
+  if (machine.type === "capacity" && (machine.overridden || !machine.next_at)) return nextSize(machine, now);
   if (machine.state === "error" || isFrozen(machine) || isStranded(machine)) return [];
   const inGrace = machine.state === "grace" && machine.cleanup > now;
   if (!hasForecast(machine)) {

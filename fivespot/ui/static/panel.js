@@ -123,12 +123,15 @@ function capacity(row, view) {
   const said = (text) => h("p", sentence(view.zone.text(text, view.now)));
   const texts = new Set(row.problem ? row.shownProblems.map(({ text }) => text) : [row.message]);
   return [
-    h(`div.callout.${tone}`, h("b", label), [...texts].map(said)),
+    h(`div.callout.${tone}`, h("b", label), [...texts].filter(Boolean).map(said)),
     section("Now", "dl", [
       fact("Phase", row.phase),
       fact("Target", row.target),
       fact("Schedule", h("a", { href: panelHref(row.parent) }, row.parent.name)),
-      fact(row.change?.up ? "Grows" : "Shrinks", row.change && moment(row.change.at, view)),
+      fact("Wanted", row.size),
+      fact("Ready", row.ready_replicas?.toString()),
+      fact("Next change", row.change && moment(row.change.at, view)),
+      fact("Then it", row.change && row.next_size),
     ]),
     section("The whole explanation", "div", [command(`fivespot why ${row.id.replace(/^[^/]*\//, "")} -n ${row.namespace}`)]),
   ];

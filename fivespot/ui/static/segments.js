@@ -22,7 +22,19 @@ function lateness({ shownProblems, late, late_since: since, problem, word }, now
   return late && shown ? [segment(since, now, shown.look, `${shown.label}: ${late}`)] : [];
 }
 
+const POOL_LABELS = new Map([
+  [LABELS.up, "Up"],
+  [LABELS.down, "Scaled down"],
+  [LABELS.starting, "Growing"],
+  ["Grace and drain", "Shrinking"],
+]);
+
 export function segments(row, now, gaps) {
+  const found = allSegments(row, now, gaps);
+  return row.type === "capacity" ? found.map((each) => ({ ...each, label: POOL_LABELS.get(each.label) ?? each.label })) : found;
+}
+
+function allSegments(row, now, gaps) {
   const planned = row.type === "schedule" ? scheduleFuture(row, now) : machineFuture(row, now);
   return [
     ...past(row, now),
@@ -62,7 +74,15 @@ function scheduleFuture(schedule, now) {
 
 const unknownFrom = (start, why) => segment(start, Infinity, "unknown", `Unknown: ${why}`);
 
+/** A pool with an override of its own is known only up to its next size. */
+function overriddenPool({ state, change }, now) {
+  const end = change?.at ?? now;
+  const present = ["up", "starting"].includes(state) ? [segment(now, end, "up")] : [];
+  return [...present, unknownFrom(end, "the pool has an override; fivespot timeline has its sizes")];
+}
+
 function machineFuture(machine, now) {
+  if (machine.overridden) return overriddenPool(machine, now);
   if (machine.state === "error") return [unknownFrom(now, "the machine is in error")];
   if (isFrozen(machine)) return [unknownFrom(now, "the machine is paused")];
   const { end, beyond } = forecastOf(machine.parent, now);

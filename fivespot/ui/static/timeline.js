@@ -134,9 +134,9 @@ function labelOf(row) {
     return [h("span.name", h("b.cut", { title: row.name }, cutName(row)), origin), badge(state)];
   }
   const end = (["up", "down", "grace"].includes(row.state) || row.word === LENT_BY_OTHER) && endOfState(row, state);
-  const until = end && ` until ${scale.zone.brief(end, scale.now)}`;
+  const until = end && !row.size && ` until ${scale.zone.brief(end, scale.now)}`;
   const name = h("span.name.cut", { title: row.name }, cutName(row), row.kind && h("small", " capacity"));
-  return [dot(state.tone), name, row.problem ? badge(state) : h("small", state.label, until)];
+  return [dot(state.tone), name, row.problem ? badge(state) : h("small", state.label, until, row.size && ` (${row.size})`)];
 }
 
 /** A name that is too long loses what it shares with its neighbours first, so that they can be told apart. */

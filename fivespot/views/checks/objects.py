@@ -32,6 +32,7 @@ from .findings import Cause, CheckResult
 from .guard import suggest_guard
 from .hosts import check_servers
 from .implied import check_implied
+from .pools import check_pool
 from .reservation import note_missing_reservations
 from .sets import check_members, check_set
 
@@ -294,6 +295,7 @@ async def _check_sets_and_capacities(
         if kind.children is Children.MEMBERS:
             check_set(lending, result)
             continue
+        await check_pool(scope.session, lending, result)
         for each in (each for each in _worth_reporting(lending, obj) if each.code is not Code.OUT_OF_DATE):
             report = result.error if each.severity is Severity.ERROR else result.warning
             command, cause = (

@@ -11,23 +11,25 @@ from fivespot.api import Phase, Reason, names
 from fivespot.api.names import CapacityCondition, CapacityReason
 from fivespot.contract.late import HANDBACK_OVERDUE
 from fivespot.lending.causes import CauseKeys, grouped
-from fivespot.lending.health import OUTRANK_SCHEDULE, OutOfDateReason
+from fivespot.lending.health import OutOfDateReason
 from fivespot.lending.kinds import CAPACITIES, Children
+from fivespot.lending.pool_size import read_size
 from fivespot.lending.problems import REMARKS, Code, cannot_scale
 from fivespot.lending.status import HostNote
 from fivespot.runtime import ApiError, ConfigError, Object
 from fivespot.runtime.objects import rfc3339
 from fivespot.views.explanation.overruled_hosts import OverruledHosts, overruled_hosts
-from fivespot.views.explanation.pool_drains import Removal, removals_of
+from fivespot.views.explanation.pool_waits import Removal, ScaleUp, removals_of, scale_ups_of
 from fivespot.views.explanation.schedule_remedies import remedy_below
 from fivespot.views.explanation.verdict import Remedy, Settled
 from fivespot.views.facts import Claim, Fact
 from fivespot.views.leaders import NO_LAPSE
 from fivespot.views.plain_words import plain
+from fivespot.views.pools import next_size, wanted_size
 from fivespot.views.reader import ClusterReader, ScheduleState, schedule_state, set_of
 from fivespot.views.related import LendingReader
 from fivespot.views.shown_problems import problem_line, problems_line
-from fivespot.views.summaries import LendingSummary, ScheduleSummary, health_json, summarize_machine
+from fivespot.views.summaries import LendingSummary, health_json, summarize_machine
 from fivespot.views.urgency import Urgency
 from fivespot.views.wording import count, counted, natural, sentence, stable_word
 
@@ -56,6 +58,7 @@ class ReportedExplanation:
     :param whose: by name, the owners and the address of each host that its owner may lack.
     :param next: the next change of a capacity.
     :param removals: the Machines that a capacity waits for.
+    :param scale_ups: the MachineSets that a capacity waits for.
     :param overruled: the hosts of a set that do not follow their schedule, unless ``causes`` says the same.
     """
 
@@ -70,6 +73,7 @@ class ReportedExplanation:
     next: tuple[Fact, ...] = ()
     removals: tuple[Removal, ...] = ()
     overruled: tuple[OverruledHosts, ...] = ()
+    scale_ups: tuple[ScaleUp, ...] = ()
 
     @property
     def settled(self) -> Settled:
@@ -82,7 +86,13 @@ class ReportedExplanation:
         if not subject.health.current:
             return f"No controller has reported on the current spec of {subject.path}."
         if subject.kind is CAPACITIES:
-            return " ".join(filter(None, (f"{subject.path} {_size(subject)}.", sentence(subject.headline))))
+            wanted = "" if subject.health.problem(Code.OUT_OF_DATE) else wanted_size(subject)
+            said = (
+                f"{subject.path} {_size(subject)}.",
+                wanted and f"It is to have {wanted}.",
+                sentence(subject.pool_trouble),
+            )
+            return " ".join(filter(None, said))
         if not subject.member_words:
             return f"{subject.path} is {subject.place}. {sentence(subject.headline)}"
         problems = (sentence(problem_line(each)) for each in subject.own_problems())
@@ -107,6 +117,8 @@ class ReportedExplanation:
                 "warnings": self.schedule_warning,
             },
             "next": [{"at": each.at and rfc3339(each.at), "what": each.what} for each in self.next],
+            "size": (size := read_size(status.raw)) and size.to_status(),
+            "scaleUps": [{"machineSet": each.machine_set, "message": each.message} for each in self.scale_ups],
             "removals": [each._asdict() for each in self.removals],
             "otherSchedules": self.other_schedules,
             "conditions": [
@@ -124,22 +136,37 @@ async def explain_reported(reader: ClusterReader, subject: LendingSummary, now: 
     """Read the object's schedule and members, and explain the object."""
     state = await schedule_state(reader, subject.schedule, now)
     machines = await _machines_beside(reader, subject) if subject.kind.children is Children.MEMBERS else []
-    lendings = LendingReader(reader, now, await reader.leaders(now) if machines else NO_LAPSE, machines)
+    lendings = LendingReader(
+        reader, now, await reader.leaders(now) if machines or subject.kind is CAPACITIES else NO_LAPSE, machines
+    )
     members = [await lendings.complete(summarize_machine(obj)) for obj in machines if set_of(obj) == subject.key]
     subject = (await lendings.complete(subject)).with_members(members)
     causes = _causes(subject, members)
     is_handing_back = subject.status.condition(CapacityCondition.HANDBACK_COMPLETE).is_false
     removals = tuple(await removals_of(reader, subject)) if is_handing_back else ()
-    remedies = (*_drain_remedies(subject, removals), *_remedies(subject, state, causes))
+    is_short = subject.kind is CAPACITIES and subject.status.start_requested is not None
+    scale_ups = tuple(await scale_ups_of(reader, subject)) if is_short else ()
+    remedies = (*_wait_remedies(subject, removals, scale_ups), *_remedies(subject, state, causes))
     other_schedules = _hosts_by_own_schedule(subject, members)
     concerned = (member for member in subject.unhealthy_members if member.urgency.concerns_owner)
     whose = {member.name: member.whose for member in concerned if member.whose}
     warning = _schedule_warning(subject, state.summary)
-    coming = tuple(_next_change(subject, state.summary, now)) if subject.kind is CAPACITIES else ()
+    coming = tuple(_next_change(subject))
     noted = {host for cause in causes if cause.reason in _NOTED_WAITS for host in cause.hosts}
     overruled = tuple(overruled_hosts(member for member in members if member.name not in noted))
     return ReportedExplanation(
-        subject, now, state.word, tuple(causes), remedies, other_schedules, whose, warning, coming, removals, overruled
+        subject,
+        now,
+        state.word,
+        tuple(causes),
+        remedies,
+        other_schedules,
+        whose,
+        warning,
+        coming,
+        removals,
+        overruled,
+        scale_ups,
     )
 
 
@@ -166,26 +193,26 @@ def _size(capacity: LendingSummary) -> str:
     return f"has {counts}" if counts else "does not know how much of its target is in use"
 
 
-def _next_change(capacity: LendingSummary, schedule: ScheduleSummary | None, now: datetime) -> Iterator[Fact]:
-    """Yield the next change of the schedule, with its effect on the target unless something is in the way."""
-    if schedule is None or schedule.next is None or schedule.problem(now):
-        return
-    status, health = capacity.status, capacity.health
-    is_blocked = cannot_scale(status) or any(map(health.problem, (Code.OUT_OF_DATE, Code.HELD, Code.FAILED)))
-    follows = health.current and status.decided_by not in OUTRANK_SCHEDULE and not is_blocked
-    change, direction = ("closes", "down") if schedule.active else ("opens", "up")
-    effect = f", and the target is scaled {direction}" if follows else ""
-    yield Fact(Claim.REMARK, schedule.next, f"schedule {schedule.id.name} {change}{effect}")
+def _next_change(capacity: LendingSummary) -> Iterator[Fact]:
+    if (coming := capacity.next_size) is not None:
+        yield Fact(Claim.REMARK, coming.at, f"the pool {next_size(capacity, coming)}")
 
 
-def _drain_remedies(capacity: LendingSummary, removals: tuple[Removal, ...]) -> Iterator[Remedy]:
-    if removals and removals[0].draining:
+def _wait_remedies(
+    capacity: LendingSummary, removals: tuple[Removal, ...], scale_ups: tuple[ScaleUp, ...]
+) -> Iterator[Remedy]:
+    describe = f"kubectl -n {capacity.key.namespace} describe"
+    if removals:
         advice = (
-            "if the drain does not end, let the Pods go in the workload cluster, or give the pool a "
-            "nodeDrainTimeoutSeconds; to see all that it waits for"
+            "if the removal does not end, let the Pods go in the workload cluster, or give the pool both a "
+            "nodeDrainTimeoutSeconds and a nodeVolumeDetachTimeoutSeconds; to see all that it waits for"
         )
-        command = f"kubectl -n {capacity.key.namespace} describe machines.cluster.x-k8s.io/{removals[0].machine}"
-        yield Remedy("DescribeMachine", advice, command)
+        yield Remedy("DescribeMachine", advice, f"{describe} machines.cluster.x-k8s.io/{removals[0].machine}")
+    if scale_ups:
+        advice = "if the MachineSet is blocked, repair what it names, such as the pool's version; to see its report"
+        yield Remedy(
+            "DescribeMachineSet", advice, f"{describe} machinesets.cluster.x-k8s.io/{scale_ups[0].machine_set}"
+        )
 
 
 def _remedies(subject: LendingSummary, schedule: ScheduleState, causes: list[SharedCause]) -> Iterator[Remedy]:
@@ -203,8 +230,10 @@ def _remedies(subject: LendingSummary, schedule: ScheduleState, causes: list[Sha
     elif schedule.undecided or schedule_is_overdue:
         advice = f"see why the schedule {'has not changed' if schedule_is_overdue else 'gives no verdict'}"
         yield Remedy("ExplainSchedule", advice, f"fivespot why {subject.schedule}")
-    if health.first_problem is not None:
+    if health.first_problem is not None and health.first_problem.code is not Code.PEAK_UNRESOLVED:
         yield from _target_remedies(subject)
+    if health.problem(Code.PEAK_UNRESOLVED):
+        yield Remedy("ListSchedules", "see the schedules of its peaks", f"fivespot tree -n {namespace}")
     if causes and causes[0].reason != Reason.MEMBER_REFUSED:
         host = causes[0].hosts[0]
         yield Remedy("ExplainMachine", f"see what to do about {host}", f"fivespot why {namespace}/{host}")

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from contextlib import suppress
 from dataclasses import dataclass
 from datetime import datetime
 from typing import Any
@@ -15,7 +16,8 @@ from fivespot.cli.shared.cluster.siblings import reclaims_of_siblings, reporters
 from fivespot.cli.shared.cluster.targets import read_target, schedule_of
 from fivespot.cli.shared.cluster.zones import zone_for_output
 from fivespot.cli.shared.zones import stamp
-from fivespot.runtime import ConfigError, ForbiddenError
+from fivespot.lending.kinds import CAPACITIES, peak_schedules
+from fivespot.runtime import ConfigError, ForbiddenError, Object
 from fivespot.views.reader import find_schedule
 from fivespot.views.summaries import summarize_schedule
 
@@ -24,7 +26,7 @@ from fivespot.views.summaries import summarize_schedule
 class FetchedSchedule:
     """A schedule with its sources, grants and feeds.
 
-    :param bodies: the objects, the schedule first, and the machine or the members of the set that was named.
+    :param bodies: the objects, the schedule first, and the machine, the capacity or the set's members that were named.
     :param now: by the API server's clock.
     :param reported: the schedule's own status in words, for when its future cannot be computed.
     """
@@ -40,7 +42,7 @@ async def read_live(session: Session, name: str) -> FetchedSchedule:
     :raises ConfigError: it, or an object that it depends on, does not exist or may not be read.
     """
     target, obj = await read_target(session, name, also=OPTIONAL_KINDS.values())
-    first = schedule_of(target, obj)
+    named, first = obj, schedule_of(target, obj)
     machines = [obj] if target.is_machine else []
     if target.resource.kind == names.SET_KIND:
         machines = await members_of(session, target.key)
@@ -54,6 +56,8 @@ async def read_live(session: Session, name: str) -> FetchedSchedule:
     except ForbiddenError as error:
         raise ConfigError(f"{first.label}: you may not {error.request}, which it depends on; {reported}") from error
     bodies = [each.decode() for each in objects] + [each.decode(truncate=True) for each in machines]
+    if target.resource == CAPACITIES.resource:
+        bodies += await _with_peaks(session, named, {each.head.uid for each in objects})
     now = await session.now()
     siblings = [other for other, _ in await reclaims_of_siblings(session, machines, now)]
     siblings += await reporters_of_handbacks(session, machines)
@@ -63,3 +67,13 @@ async def read_live(session: Session, name: str) -> FetchedSchedule:
         body["spec"].pop("schedule", None)
         bodies.append(body)
     return FetchedSchedule(bodies, now, reported)
+
+
+async def _with_peaks(session: Session, capacity: Object, known: set[str]) -> list[dict[str, Any]]:
+    """Return a capacity, and what its peaks depend on as far as that can be read. ``known`` are uids to leave out."""
+    body, found = capacity.decode(truncate=True), {}
+    for peak in peak_schedules(capacity.key.namespace, body):
+        with suppress(ConfigError, ForbiddenError):
+            if (obj := await find_schedule(session, peak)) is not None:
+                found |= {each.head.uid: each for each in await with_dependencies(session, peak, obj)}
+    return [body, *(each.decode() for uid, each in found.items() if uid not in known)]

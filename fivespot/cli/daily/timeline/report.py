@@ -39,6 +39,7 @@ from fivespot.views.wording import listed
 
 from .assumptions import Assumption, assumptions_for, describe, stand_in
 from .machines import machine_timelines
+from .pools import pool_timelines
 from .tables import shared_tables
 from .text import Marks, render
 
@@ -151,6 +152,10 @@ class TimelineReport:
         self._machines = machine_timelines(
             inputs.objects, schedule, self._forecast, period, now or period.start, open_before
         )
+        forecast_of = self._simulation.forecast
+        self._pools = list(
+            pool_timelines(inputs.objects, schedule, inputs.schedules, forecast_of, period, now or period.start)
+        )
         self._core = variant(without_margins(inputs.schedules))
         self._overridden = NOT_OVERRIDDEN
         # A schedule may have no verdict but that of its override; then there is nothing to compare with.
@@ -171,8 +176,9 @@ class TimelineReport:
             marks=marks,
             assumed=describe(self._assumptions),
         )
-        machines = (f"{line}\n" for each in shared_tables(self._machines) for line in ("", *each.lines(self._zone)))
-        return in_zone(self._zone, table + "".join(machines))
+        tables = [each.lines(self._zone) for each in shared_tables(self._machines)]
+        tables += [each.lines(self._zone) for each in self._pools]
+        return in_zone(self._zone, table + "".join(f"{line}\n" for lines in tables for line in ("", *lines)))
 
     def _notes_of_members(self) -> Iterator[EventNote]:
         for member in self._members:
@@ -229,4 +235,6 @@ class TimelineReport:
             ]
         if self._machines:
             found["machines"] = [each.to_json() for each in self._machines]
+        if self._pools:
+            found["pools"] = [each.to_json() for each in self._pools]
         return found

@@ -15,10 +15,11 @@ from fivespot.cli.shared.cluster.server_time import server_clock
 from fivespot.cli.shared.cluster.session import Session
 from fivespot.cli.shared.cluster.targets import read_target, schedule_of
 from fivespot.cli.shared.cluster.zones import RowZones, zones_for_rows
-from fivespot.lending.kinds import MACHINES, OPTIONAL
-from fivespot.runtime import METADATA, Cache, FivespotError, Object, Selector
+from fivespot.lending.kinds import CAPACITIES, MACHINES, OPTIONAL
+from fivespot.runtime import METADATA, Cache, FivespotError, ForbiddenError, Object, Selector
 from fivespot.runtime.client.identity import identity
 from fivespot.runtime.clock import system_random
+from fivespot.runtime.errors import NotServedError
 from fivespot.views.explanation.explain import Explanation, explain
 from fivespot.views.explanation.for_owner import for_owner, is_denied
 from fivespot.views.explanation.judge import judge, with_related_objects
@@ -69,7 +70,8 @@ class WhyQuery:
                 return [await explain_reported(session, summarize(OPTIONAL[target.resource], obj), clock.now())]
             if not target.is_machine:
                 return [await explain_schedule(session, target.resource, obj, clock.now())]
-        machines = await self.selection.machines(session)
+        pools = await self._pools(session)
+        machines = await self.selection.machines(session, required=not pools)
         answers: list[tuple[Object, Explanation]] = []
         shared, user = SharedReads(session.snapshot.listed), None
         lendings = LendingReader(session, clock.now(), await session.leaders(clock.now()))
@@ -81,16 +83,29 @@ class WhyQuery:
             answers.append((obj, await with_nearest_schedule(session, answer, obj)))
             if len(answers) % 100 == 0:
                 step(f"{len(answers)} of {len(machines)} machines")
-        return await _within_rights(session, answers)
+        of_pools = [await explain_reported(session, summarize(CAPACITIES, obj), clock.now()) for obj in pools]
+        return [*await _within_rights(session, answers), *of_pools]
+
+    async def _pools(self, session: Session) -> list[Object]:
+        """Return the selected ScheduledCapacities. Whoever may not list them does not use them."""
+        if self.single:
+            return []
+        try:
+            found = await session.objects(CAPACITIES.resource, self.selection.namespace(session))
+        except (ForbiddenError, NotServedError):
+            return []
+        return [obj for obj in found if self.selection.selector.matches(obj.head.labels)]
 
     async def zones(self, session: Session) -> RowZones:
         """Return the zones in which the answers are shown. :raises ConfigError: as :meth:`ask` does."""
         for name in self.selection.names:
             named = await read_target(session, name, also=OPTIONAL_KINDS.values())
             return await zones_for_rows(session, [schedule_of(*named)])
-        machines = await self.selection.machines(session)
+        pools = await self._pools(session)
+        machines = await self.selection.machines(session, required=not pools)
+        rows = [*((MACHINES, obj) for obj, _ in machines), *((CAPACITIES, obj) for obj in pools)]
         return await zones_for_rows(
-            session, (MACHINES.schedule_of(obj.key.namespace, obj.decode(truncate=True)) for obj, _ in machines)
+            session, (kind.schedule_of(obj.key.namespace, obj.decode(truncate=True)) for kind, obj in rows)
         )
 
     async def watch(self, session: Session, show: Callable[[Answer], None], warn: Callable[[str], None]) -> None:
@@ -160,7 +175,15 @@ def _essence(answer: Answer) -> object:
     """The parts of an answer whose change is news; the passing of time is not."""
     if isinstance(answer, ReportedExplanation):
         overruled = tuple((each.message, *each.hosts) for each in answer.overruled)
-        return answer.headline, answer.schedule_state, answer.schedule_warning, answer.next, answer.removals, overruled
+        return (
+            answer.headline,
+            answer.schedule_state,
+            answer.schedule_warning,
+            answer.next,
+            answer.removals,
+            answer.scale_ups,
+            overruled,
+        )
     if isinstance(answer, ScheduleExplanation):
         return answer.headline, answer.overrides, tuple(machine.status.phase for machine in answer.machines or ())
     also = tuple(said.message for said in (*answer.schedule_warnings, *answer.also))

@@ -85,7 +85,7 @@ def why(
         click.echo(render_all(answers, width=text_width(), zones=zones), nl=False, color=colours())
     if not answers:
         searched = f"namespace {namespace}" if namespace else "any namespace"
-        click.echo(f"No ScheduledMachines found in {searched}.", err=True)
+        click.echo(f"No ScheduledMachines or ScheduledCapacities found in {searched}.", err=True)
     sys.exit(max((EXIT[answer.settled.value] for answer in answers), default=0))
 
 

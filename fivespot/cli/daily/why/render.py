@@ -70,7 +70,7 @@ def render(answer: Answer, *, width: int = WIDEST, zone: Zone | None = None, det
 
 
 def render_all(answers: Sequence[Answer], *, width: int, zones: RowZones) -> str:
-    """Render the headlines of machines, the worst first and similar ones grouped, and a total."""
+    """Render the headlines of machines, the worst first and similar ones grouped, those of pools, and the totals."""
     page, keys, lines = _Page(max(width, _NARROWEST), zones.shared), CauseKeys(), []
     machines = sorted((answer for answer in answers if isinstance(answer, Explanation)), key=_order)
     for first, *others in grouped(machines, lambda answer: _cause(keys, answer)):
@@ -81,12 +81,21 @@ def render_all(answers: Sequence[Answer], *, width: int, zones: RowZones) -> str
             lines += wrap(f"Likewise: {names}", page.width, first="  ", indent="    ")
     for warning in dict.fromkeys(each.message for answer in machines for each in answer.schedule_warnings):
         lines += wrap(in_zone(page.zone, f"Warning: {warning}"), page.width, indent="  ")
-    fine = sum(answer.settled is Settled.AS_WANTED for answer in answers)
-    text = "\n".join([*lines, f"{fine} of {count(len(answers), 'machine')} in the desired state\n"])
+    pools = [answer for answer in answers if isinstance(answer, ReportedExplanation)]
+    for pool in sorted(pools, key=lambda each: (each.subject.urgency, each.settled is Settled.AS_WANTED)):
+        lines += _headline(zones.in_zone(pool.subject.schedule, pool.headline), pool.settled, page)
+    totals = [
+        f"{sum(each.settled is Settled.AS_WANTED for each in group)} of {count(len(group), noun)}"
+        for noun, group in (("machine", machines), ("pool", pools))
+        if group
+    ]
+    text = "\n".join([*lines, f"{' and '.join(totals)} in the desired state\n"])
     return text + zones.note(text)
 
 
 def zone_of(zones: RowZones, answer: Answer) -> Zone:
+    if isinstance(answer, ReportedExplanation):
+        return zones.own.get(answer.subject.schedule, zones.shared)
     return zones.own.get(_schedule_of(answer), zones.shared) if isinstance(answer, Explanation) else zones.shared
 
 
@@ -149,7 +158,7 @@ def _of_reported(e: ReportedExplanation, page: _Page) -> Iterator[str]:
     yield from _list(page, "Warning", [e.schedule_warning] if e.schedule_warning else [])
     yield from _list(page, "Hosts", [_hosts(cause, page) for cause in e.causes])
     yield from _list(page, "Overruled", list(_overruled(e, page)))
-    yield from _list(page, "Waits for", removals)
+    yield from _list(page, "Waits for", removals + [f"MachineSet {name}: {message}" for name, message in e.scale_ups])
     yield from _list(page, "To tell", owners)
     yield from _wrapped(page, "Schedule", f"{e.subject.schedule.label}: {e.schedule_state}")
     yield from _list(page, "Own hours", [f"{listed(hosts)}: {name}" for name, hosts in e.other_schedules.items()])

@@ -12,6 +12,7 @@ from fivespot.lending.server_view import Servers, binding_of
 from fivespot.runtime import Change, ChangeType, Key, Resource
 from fivespot.views.leaders import NO_LAPSE
 from fivespot.views.plain_words import plain
+from fivespot.views.pools import wanted_size
 from fivespot.views.related import related_objects_of
 from fivespot.views.shown_problems import problem_word
 from fivespot.views.summaries import (
@@ -100,6 +101,8 @@ class Board:
         status = new.status
         if status.phase and (old is None or (old.status.phase, old.status.reason) != (status.phase, status.reason)):
             say(status.phase, status.reason, plain(status.message))
+        elif old is not None and (size := wanted_size(new)) not in ("", wanted_size(old)):
+            say(f"to have {size}")
         known = {(each.code, each.reason) for each in old.health.problems} if old is not None else set()
         for each in new.health.needing_attention:
             # The line about the phase has already reported the problem behind Ready's reason.

@@ -89,9 +89,10 @@ class Selection:
         """Return the namespace to search; None for all."""
         return None if self.all_namespaces else session.namespace
 
-    async def machines(self, session: Session) -> list[Chosen]:
+    async def machines(self, session: Session, *, required: bool = True) -> list[Chosen]:
         """Read the machines. The result can be empty only if all machines were asked for.
 
+        :param required: false if the selector has matched something else, so that it need not match a machine.
         :raises ConfigError: a name, the node or the selector matches no machine.
         """
         if self.names:
@@ -101,7 +102,7 @@ class Selection:
             return [Chosen(await _on_node(session, namespace, self.node), in_bulk=False)]
         session.snapshot.prefer_lists(namespace)
         found = [obj for obj in await session.machines(namespace) if self.selector.matches(obj.head.labels)]
-        if not found and self.selector.requirements:
+        if required and not found and self.selector.requirements:
             raise ConfigError(
                 f"no ScheduledMachine {_within(namespace)} has the labels {self.selector.query()['labelSelector']}; "
                 f"to list them: kubectl get sm {f'-n {namespace}' if namespace else '-A'} --show-labels"

@@ -1,0 +1,71 @@
+"""The words for a pool, the target of a ScheduledCapacity: its size, its next size, and their causes. Pure.
+
+The controller publishes all of them in status, so nothing is inferred here.
+"""
+
+from __future__ import annotations
+
+from typing import Final
+
+from fivespot.api.names import SizeCause
+from fivespot.lending.pool_size import NextSize, WantedSize, read_size
+from fivespot.lending.problems import Code
+from fivespot.lending.state import State
+from fivespot.runtime.objects import rfc3339
+from fivespot.views.server import ServerState
+
+_CAUSES: Final = {
+    SizeCause.SCHEDULE: "by schedule {}",
+    SizeCause.OVERRIDE: "by override {}",
+    SizeCause.PEAK: "by peak {}",
+    SizeCause.PEAK_UNKNOWN: "while it is not known whether peak {} is active",
+    SizeCause.DISABLED: "because it is disabled",
+    SizeCause.KILL_SWITCH: "by the kill switch",
+    SizeCause.NODE_IN_USE: "because a ScheduledMachine has its Node",
+}
+_STATES: Final = {State.UP: "up", State.STARTING: "growing", State.DRAINING: "shrinking", State.DOWN: "scaled down"}
+
+
+def cause_of(wanted: WantedSize) -> str:
+    return _CAUSES[wanted.cause].format(wanted.name)
+
+
+def pool_word(pool: ServerState) -> str:
+    """Return the state in a word, which completes "the pool is"."""
+    return _STATES.get(pool.health.state, "not reported")
+
+
+def wanted_size(pool: ServerState) -> str:
+    """Say which size is wanted and why, such as "20, by peak month-end"; "" if status does not tell."""
+    wanted = read_size(pool.status.raw)
+    return "" if wanted is None else f"{wanted.size}, {cause_of(wanted)}"
+
+
+def size_line(pool: ServerState) -> str:
+    """Say what is wanted and what is there; "" if status does not tell, or is out of date."""
+    wanted, target = read_size(pool.status.raw), pool.status.target
+    if wanted is None or not pool.health.current or pool.health.problem(Code.OUT_OF_DATE):
+        return ""
+    parts = [f"{wanted.size} wanted {cause_of(wanted)}"]
+    if target is not None and target.ready is not None:
+        parts.append(f"{target.ready} ready")
+    if target is not None and target.in_use not in (None, target.ready):
+        parts.append(f"{target.in_use} in use")
+    return ", ".join(parts)
+
+
+def next_size(pool: ServerState, coming: NextSize) -> str:
+    """Say what the next change does, such as "grows to 20 by peak month-end"."""
+    present, new = read_size(pool.status.raw), coming.wanted.size
+    if new.min != new.max:
+        verb, result = "get", f"the range {new}"
+    else:
+        verb, result = "shrink" if present is not None and new < present.size else "grow", f"to {new}"
+    action = f"is expected to {verb}" if coming.tentative else f"{verb}s"
+    return f"{action} {result} {cause_of(coming.wanted)}"
+
+
+def next_line(pool: ServerState) -> str:
+    """Say when the size changes next, and how; "" if that cannot be promised."""
+    coming = pool.next_size
+    return "" if coming is None else f"at {rfc3339(coming.at)} it {next_size(pool, coming)}"
