@@ -60,5 +60,6 @@ CAPACITY_EDITS = {
     "handback": {"timeout": "3m"},
     "readyTimeout": "40m",
     "nodeName": "desk",
+    "overrides": [{"name": "tonight", "active": True, "until": "2027-01-31T23:00:00Z"}],
 }
 FIXED_IN_A_CAPACITY = ("target", "scaleTargetRef")

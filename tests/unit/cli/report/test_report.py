@@ -86,7 +86,7 @@ def test_the_replicas_of_a_capacity_count_in_the_month_in_which_they_were_ready(
     stored = None
     for at, ready in (("01-31T22", 40), ("01-31T23", None), ("02-01T01", 7)):
         now = datetime.fromisoformat(f"2027-{at}:00Z")
-        stored = read_replica_time({"replicas": advance_replica_time(stored, Replicas(ready), now)})
+        stored = read_replica_time({"replicas": advance_replica_time(stored, None if ready is None else Replicas(ready), now)})
     pool = replace(record("pool"), kind=CAPACITIES, replicas=stored)
     report = build_report([pool, FLEET[1]], month, "machine", NOW)
     total = as_json(report)["total"]
@@ -243,7 +243,7 @@ def test_only_what_was_seen_in_time_is_on_time() -> None:
     assert (total["upOnTime"], total["backOnTime"], total["onTime"]) == (0.7, 0.25, 0.25)
     row = as_text(report, all_namespaces=False).splitlines()[3]
     assert " ".join(row.split()) == "host 2.5 ? 11 1 2 70 % 3 2 ? 4 25 % 2m 1m 2027-01-01"
-    assert as_csv(report).splitlines()[1].split(",")[20:] == ["UTC", "2", "3", "4", "0", "0", "", "", ""]
+    assert as_csv(report).splitlines()[1].split(",")[20:] == ["UTC", "2", "3", "4", "0", "0", "", "", "", "0.0"]
 
 
 @pytest.mark.contract("B18.15")

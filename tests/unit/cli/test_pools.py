@@ -1,0 +1,147 @@
+"""The commands, on two pools that share a schedule. It is Tuesday, 12:30 in Berlin."""
+
+import asyncio
+from contextlib import AsyncExitStack
+from dataclasses import replace
+
+import pytest
+from structlog.testing import capture_logs
+
+from fivespot.api.scheduledcapacity import SCHEDULED_CAPACITIES
+from fivespot.cli.shared.cluster import flags
+from fivespot.runtime import Resource
+from fivespot.testing.virtual_time import VirtualTimeLoop
+from simulation.pool_site import hours, pool_site, window
+from support.capacities import POOLS, pool_crd, scaling
+
+PEAK = {"activeValue": 3, "peaks": [{"schedule": hours("rush"), "value": 9}]}
+
+
+@pytest.fixture
+def site(monkeypatch):
+    with capture_logs(), asyncio.Runner(loop_factory=VirtualTimeLoop) as runner:
+        started, stop = runner.get_loop().create_future(), asyncio.Event()
+
+        async def host():
+            async with AsyncExitStack() as stack:
+                site = await stack.enter_async_context(pool_site("2027-03-02T11:30Z", runner))
+                for manager in (site.providers(), site.fleet()):
+                    await stack.enter_async_context(manager)
+                started.set_result(site)
+                await stop.wait()
+
+        task = runner.get_loop().create_task(host())
+        site = runner.get_loop().run_until_complete(started)
+
+        async def connect(**_):
+            return replace(site.cluster.connect("cli"), namespace="default")
+
+        monkeypatch.setattr(flags, "connect", connect)
+        monkeypatch.setattr(
+            flags.ClusterFlags, "run", lambda self, work, limit=flags.LIMIT: runner.run(self._connected(work, limit))
+        )
+        site.add_schedule("office", window("mon-fri", "08:00", "13:00"))
+        site.add_schedule("rush", window("tue", "12:45", "13:10"))
+        site.add_pool("a", PEAK)
+        site.add_pool("b", {"activeValue": 40})
+        site.rig.wait(40)
+        yield site
+        stop.set()
+        runner.get_loop().run_until_complete(task)
+
+
+def sizes(site):
+    return [site.asked[name].values[-1][0] for name in "ab"]
+
+
+@pytest.mark.contract("E15")
+def test_an_override_moves_one_pool_and_survives_an_apply_of_its_manifest(site):
+    rig = site.rig
+    assert rig.json("override set scap/a --on --until 14:00")["override"]["until"] == "2027-03-02T13:00:00Z"
+    manifest = scaling("a", schedule=hours("office"), capacity=PEAK)
+    rig.api.patch(
+        SCHEDULED_CAPACITIES.api_version,
+        SCHEDULED_CAPACITIES.kind,
+        "a",
+        "default",
+        manifest,
+        how="apply",
+        field_manager="flux",
+    )
+    rig.wait(45 * 60)
+    assert sizes(site) == [3, 0]
+    assert [(each["schedule"], each["state"]) for each in rig.json("override list")] == [
+        ("ScheduledCapacity/a", "InForce")
+    ]
+    assert rig.json("why scap/a")["size"] == {"min": 3, "max": 3, "cause": "Override", "name": "by-hand"}
+    assert rig.json("override clear scap/a")["removed"] == ["by-hand"]
+    rig.wait(5)
+    assert sizes(site) == [0, 0]
+
+
+@pytest.mark.contract("E15")
+def test_an_override_of_a_pool_has_an_absolute_end_and_needs_force_to_change_nothing(site):
+    rig = site.rig
+    assert "needs an end" in rig.refusal("override set scap/a --on --until forever")
+    assert rig.json("override set scap/a --on")["written"] is False
+    assert rig.json("override set scap/a --off")["override"]["until"] == "2027-03-02T12:00:00Z"
+    assert "--force" in rig.refusal("override set scap/a --on --for 5m")
+    rig.named("b").edit(killSwitch=True)
+    assert rig.json("override set scap/b --on --for 5h")["written"] is False
+
+
+def test_an_override_of_a_schedule_names_its_pools(site):
+    assert site.rig.json("override set tbss/office --off --dry-run")["pools"] == ["a", "b"]
+    assert "1 pool (a)" in site.rig.run("override set tbss/rush --on --dry-run").stdout
+
+
+@pytest.mark.contract("E16")
+def test_why_tree_and_timeline_give_the_size_the_next_size_and_their_causes(site):
+    rig = site.rig
+    [coming] = rig.json("why scap/a")["next"]
+    assert coming["at"] == "2027-03-02T11:45:00Z"
+    for text in (coming["what"], rig.run("tree").stdout):
+        assert "to 9 by peak rush" in " ".join(text.split())
+    rig.run("override set scap/a --on --until 14:00")
+    [pool] = rig.json("timeline scap/a --to +12h")["pools"]
+    assert [(each["at"][11:16], each["max"], each["cause"]) for each in pool["sizes"][-3:]] == [
+        ("11:45", 9, "Peak"),
+        ("12:10", 3, "Override"),
+        ("13:00", 0, "Schedule"),
+    ]
+    assert "by peak rush" in rig.run("timeline scap/a").stdout
+
+
+def test_why_all_includes_pools(site):
+    assert site.rig.run("why --all").exit_code == 0
+    site.rig.api.create(scaling("broken", schedule=hours("office")))
+    site.rig.wait(5)
+    answer = site.rig.run("why --all")
+    assert (answer.exit_code, "scap/broken" in answer.stdout) == (1, True)
+
+
+@pytest.mark.parametrize(
+    ("version", "bootstrap", "skipped", "found"),
+    [
+        ("v1.33.4", "KubeadmConfigTemplate", "", True),
+        ("v1.33.4", "KubeadmConfigTemplate", "KubeadmVersionSkew", False),
+        ("v1.34.0", "KubeadmConfigTemplate", "", False),
+        ("v1.33.4", "K0sWorkerConfigTemplate", "", False),
+        ("v1.35.0", "K0sWorkerConfigTemplate", "", True),
+    ],
+)
+def test_doctor_finds_a_version_with_which_a_pool_would_not_come_back(site, version, bootstrap, skipped, found):
+    rig = site.rig
+    pools, clusters, planes = (
+        Resource(POOLS.group, POOLS.version, f"{kind.lower()}s", kind)
+        for kind in ("MachineDeployment", "Cluster", "Plane")
+    )
+    rig.do(site.cluster.install(*map(pool_crd, (pools, clusters, planes))))
+    rig.of(planes, "main").add({"version": "v1.34.2"})
+    rig.of(clusters, "prod").add({"controlPlaneRef": {"apiGroup": planes.group, "kind": planes.kind, "name": "main"}})
+    template = {"spec": {"version": version, "bootstrap": {"configRef": {"kind": bootstrap}}}}
+    skip = {"machineset.cluster.x-k8s.io/skip-preflight-checks": skipped}
+    rig.of(pools, "md").add({"replicas": 5, "clusterName": "prod", "template": template}, annotations=skip)
+    rig.api.create(scaling("md", of=pools, schedule=hours("office")))
+    rig.wait(90)
+    assert ("PoolVersionSkew" in rig.run("doctor --check machines -o json").stdout) is found
