@@ -6,6 +6,7 @@ from collections import defaultdict
 from contextlib import suppress
 from typing import NamedTuple
 
+from fivespot.cli.shared.cluster.read_ahead import together
 from fivespot.cli.shared.cluster.session import Session
 from fivespot.lending.kinds import CAPACITIES, ScheduleId, peak_schedules
 from fivespot.providers.references import Target, negated_by
@@ -44,6 +45,7 @@ async def followers_of(session: Session, schedule: ScheduleId) -> Followers:
     with suppress(ApiError, ConfigError):
         schedules = {each for each, _ in await _helped(session, schedule, True)}
         for namespace in sorted({each.namespace for each in schedules}):
+            await together(session.machines(namespace), session.objects(CAPACITIES.resource, namespace))
             with suppress(ApiError, ConfigError):
                 for machine in map(summarize_machine, await session.machines(namespace)):
                     machines += name(machine) if machine.schedule in schedules else []
