@@ -8,12 +8,14 @@ from datetime import UTC, datetime
 import pytest
 from structlog.testing import capture_logs
 
+from fivespot.api import scheduledcapacity
 from fivespot.cli.shared.cluster import flags
 from fivespot.providers.registry import shipped_resource
 from fivespot.runtime import ConfigError
 from fivespot.testing.virtual_time import VirtualTimeLoop
 from fivespot.ui.rows import STATUS_ONLY, schedule_row
 from simulation.trading_floor import trading_floor
+from support.capacities import scaling
 from support.rig import in_memory
 from support.schedule_kinds import MANUAL, Schedules, body, composite, grant, mirror, ref
 from support.trading import example
@@ -323,3 +325,13 @@ def test_samples_under_a_misspelt_name_are_refused(tmp_path, names, refused):
     )
     done = run("-f", str(file), "--name", "closed", *(f"--samples={name}={tmp_path / 'range.json'}" for name in names))
     assert (bool(done.exit_code), names[0] in str(done.exception)) == (refused, refused)
+
+
+@pytest.mark.contract("E15")
+def test_the_override_of_a_pool_needs_force_to_keep_it_up_during_trading(open_floor):
+    rig = open_floor(IN_SESSION)
+    rig.do(rig.cluster.install(scheduledcapacity.definition()))
+    rig.api.create(scaling(schedule=rig.get()["spec"]["schedule"]))
+    assert "nyse" in rig.refusal("override set scap/pool --on --for 1h")
+    assert rig.json("override set scap/pool --on --for 1h --force")["written"]
+    assert rig.json("override set scap/pool --off --for 9h --name night")["written"]

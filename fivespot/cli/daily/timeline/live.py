@@ -71,7 +71,8 @@ async def read_live(session: Session, name: str) -> FetchedSchedule:
 
 async def _with_peaks(session: Session, capacity: Object, known: set[str]) -> list[dict[str, Any]]:
     """Return a capacity, and what its peaks depend on as far as that can be read. ``known`` are uids to leave out."""
-    body, found = capacity.decode(truncate=True), {}
+    body = capacity.decode(truncate=True)
+    found: dict[str, Object] = {}
     for peak in peak_schedules(capacity.key.namespace, body):
         with suppress(ConfigError, ForbiddenError):
             if (obj := await find_schedule(session, peak)) is not None:

@@ -86,7 +86,9 @@ def test_the_replicas_of_a_capacity_count_in_the_month_in_which_they_were_ready(
     stored = None
     for at, ready in (("01-31T22", 40), ("01-31T23", None), ("02-01T01", 7)):
         now = datetime.fromisoformat(f"2027-{at}:00Z")
-        stored = read_replica_time({"replicas": advance_replica_time(stored, None if ready is None else Replicas(ready), now)})
+        stored = read_replica_time(
+            {"replicas": advance_replica_time(stored, None if ready is None else Replicas(ready), now)}
+        )
     pool = replace(record("pool"), kind=CAPACITIES, replicas=stored)
     report = build_report([pool, FLEET[1]], month, "machine", NOW)
     total = as_json(report)["total"]
