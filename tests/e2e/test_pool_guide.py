@@ -74,6 +74,17 @@ class Reader:
         return json.loads(shell("fivespot why scap/workers -o json", self.shell).stdout)
 
 
+def attach_volume(api, namespace, node):
+    driver, storage = "csi.example.com", ("storage.k8s.io/v1", "VolumeAttachment")
+    claim = {"apiVersion": "v1", "kind": "PersistentVolumeClaim", "namespace": namespace, "name": "shop"}
+    volume = {"capacity": {"storage": "1Gi"}, "accessModes": ["ReadWriteOnce"], "claimRef": claim}
+    volume["csi"] = {"driver": driver, "volumeHandle": "shop"}
+    api.create({"apiVersion": "v1", "kind": "PersistentVolume", "metadata": {"name": "shop"}, "spec": volume})
+    attachment = {"attacher": driver, "nodeName": node, "source": {"persistentVolumeName": "shop"}}
+    api.create({"apiVersion": storage[0], "kind": storage[1], "metadata": {"name": "shop"}, "spec": attachment})
+    api.patch(*storage, "shop", None, {"status": {"attached": True}}, subresource="status")
+
+
 def drain_limit():
     """The page's lines, with a limit that a test can wait for."""
     lines = PAGE.read_text().partition("## Limit the drain")[2].split("```")[1].removeprefix("text")
@@ -141,3 +152,75 @@ def test_a_pool_of_a_cluster_class_is_handed_over_with_its_machines(management, 
     reader.wait_for(0, "Inactive")
     reader.follow("4. ")
     reader.wait_for(3, "Active")
+
+
+@pytest.mark.contract("E14", "E15")
+def test_a_pool_of_a_cluster_class_has_three_sizes_and_an_override_and_why_names_what_blocks_it(management, tmp_path):
+    api, namespace = management.api, management.namespace("peaks", cluster=None)
+    topology_cluster(management, namespace, pool="workers", replicas=3)
+    reader = Reader(management, namespace, tmp_path)
+    by_day = reader.wait_for(3)
+    [pool] = api.list("cluster.x-k8s.io/v1beta2", "MachineDeployment", namespace)
+    reader.save_file(pool["metadata"]["name"])
+    reader.follow("2. ")
+    reader.follow("Under a ClusterClass")
+    reader.wait_for(3, "Active")
+
+    def run(line):
+        assert shell(f"fivespot {line}", reader.shell).returncode == 0
+
+    peak = yaml.safe_load(PAGE.read_text().partition("## Add a peak")[2].split("```")[1].removeprefix("text"))
+    hours = (peak["capacity"]["peaks"][0]["schedule"]["apiVersion"], "TimeBasedSpotSchedule")
+    month_end = {"metadata": {"name": "month-end", "namespace": namespace}}
+    api.create(
+        {
+            "apiVersion": hours[0],
+            "kind": hours[1],
+            **month_end,
+            "spec": api.get(*hours, "working-hours", namespace)["spec"],
+        }
+    )
+    api.patch(*CAPACITY, "workers", namespace, {"spec": peak})
+    at_peak = reader.wait_for(5, "Active")
+    assert by_day < at_peak
+
+    reader.follow("Keep one pool up tonight")
+    reader.follow("3. ", slice(1))
+    eventually(lambda: not api.get(*CAPACITY, "workers", namespace)["status"]["spotSchedule"]["active"], 60)
+    assert reader.wait_for(5, "Active") == at_peak
+    run("override set tbss/month-end --off --for 1h")
+    assert reader.wait_for(3, "Active") < at_peak
+
+    # A Pod with a budget and a volume keeps its Machine until the pool has both limits.
+    reader.run_pod_with_budget()
+    attach_volume(api, namespace, api.get("v1", "Pod", "shop", namespace)["spec"]["nodeName"])
+
+    def limit(deletion):
+        entry = {"class": "workers", "name": "workers", "deletion": deletion}
+        api.patch(
+            *management.clusters,
+            "prod",
+            namespace,
+            {"spec": {"topology": {"workers": {"machineDeployments": [entry]}}}},
+        )
+
+    limit({"nodeDrainTimeoutSeconds": 1})
+    run("override clear scap/workers")
+    eventually(lambda: "volumes" in str(reader.why()["removals"]), 150, what="why names the volume", poll=2)
+    assert "nodeVolumeDetachTimeoutSeconds" in str(reader.why()["remedies"])
+    limit(drain_limit()["spec"]["template"]["spec"]["deletion"])
+    reader.wait_for(0, "Inactive")
+    reader.follow("See what it saved")
+
+    # A control plane that reports an older version than it should have is upgrading, which blocks the MachineSet.
+    kind = management.family.control_plane
+    [control_plane] = api.list(kind.api_version, kind.kind, namespace)
+    upgrading = {"status": {"version": "v1.34.2"}}
+    api.patch(
+        kind.api_version, kind.kind, control_plane["metadata"]["name"], namespace, upgrading, subresource="status"
+    )
+    reader.follow("4. ")
+    eventually(
+        lambda: "preflight check failed" in str(reader.why()["scaleUps"]), 90, what="why names the check", poll=2
+    )
+    assert reader.machines() == []
