@@ -32,6 +32,7 @@ _OCCASIONAL = {
         **_SHARED,
         "HandbackComplete": ("True/Drained", "False/WaitingForDrain"),
         "TargetResolved": ("True/Resolved", "False/TargetNotFound"),
+        "PeaksResolved": ("True/Resolved", "False/PeakOverdue"),
     },
     Children.MEMBERS: {type_: _SHARED[type_] for type_ in ("Stalled", "Reconciling")},
 }

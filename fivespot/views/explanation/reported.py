@@ -29,7 +29,7 @@ from fivespot.views.pools import next_size, wanted_size
 from fivespot.views.reader import ClusterReader, ScheduleState, schedule_state, set_of
 from fivespot.views.related import LendingReader
 from fivespot.views.shown_problems import problem_line, problems_line
-from fivespot.views.summaries import LendingSummary, health_json, summarize_machine
+from fivespot.views.summaries import LendingSummary, ScheduleSummary, health_json, summarize_machine
 from fivespot.views.urgency import Urgency
 from fivespot.views.wording import count, counted, natural, sentence, stable_word
 
@@ -151,7 +151,7 @@ async def explain_reported(reader: ClusterReader, subject: LendingSummary, now: 
     concerned = (member for member in subject.unhealthy_members if member.urgency.concerns_owner)
     whose = {member.name: member.whose for member in concerned if member.whose}
     warning = _schedule_warning(subject, state.summary)
-    coming = tuple(_next_change(subject))
+    coming = tuple(_next_change(subject, state.summary, now)) if subject.kind is CAPACITIES else ()
     noted = {host for cause in causes if cause.reason in _NOTED_WAITS for host in cause.hosts}
     overruled = tuple(overruled_hosts(member for member in members if member.name not in noted))
     return ReportedExplanation(
@@ -193,9 +193,14 @@ def _size(capacity: LendingSummary) -> str:
     return f"has {counts}" if counts else "does not know how much of its target is in use"
 
 
-def _next_change(capacity: LendingSummary) -> Iterator[Fact]:
+def _next_change(capacity: LendingSummary, schedule: ScheduleSummary | None, now: datetime) -> Iterator[Fact]:
+    """Yield the next size, or else the next change of the schedule, without a promise that the pool follows it."""
     if (coming := capacity.next_size) is not None:
         yield Fact(Claim.REMARK, coming.at, f"the pool {next_size(capacity, coming)}")
+    elif schedule is not None and schedule.next is not None and not (schedule.problem(now) or capacity.manager_left):
+        yield Fact(
+            Claim.REMARK, schedule.next, f"schedule {schedule.id.name} {'closes' if schedule.active else 'opens'}"
+        )
 
 
 def _wait_remedies(

@@ -90,12 +90,12 @@ def seen(rig):
             findings[path.removeprefix("default/")].append(each)
     # For a user who may read Machines, why judges those and not the status. The record covers that.
     rig.cluster.faults.add(Rule(Fail(403), resource="machines"))
-    answers = {each["machine"]: each for each in rig.json("why --all")}
+    answers = {each.get("machine") or f"scap/{each['object']}": each for each in rig.json("why --all")}
     return {
         (kind, name): (
             obj,
             branches[kind.resource.kind, name],
-            answers[f"default/{name}"] if kind is MACHINES else rig.json(f"why {kind.label(name)}"),
+            rig.json(f"why {kind.label(name)}") if kind is SETS else answers[kind.label(f"default/{name}")],
             findings[kind.label(name)],
         )
         for (kind, name), obj in objects.items()

@@ -40,7 +40,7 @@ from fivespot.views.wall_clock import local
 from .deadlines import deadline_warning, opening_warning
 from .effect import describe, earlier_ends, opened_window, predict
 from .entries import FIELD_MANAGER, apply_entry, client_side_owner, entry_of, is_planned, owners, remove_entries
-from .followers import followers_of
+from .followers import followers_of, read_followers_ahead
 from .period import just_passed_warning, lost_stop, name_by_start, read_period, replacement_warning, with_absolute_end
 from .schedule import LiveSchedule, read_schedule
 from .trading import TRADING_REMEDY, bypassed_trading
@@ -98,6 +98,7 @@ def set_override(
         lost = "" if is_named or start else lost_stop(found, entry, now, shown_in)
         if lost and not force:
             raise ConfigError(f"{lost}. Not written; a --name of its own keeps both, and --force replaces it")
+        await read_followers_ahead(session, found.key.namespace)
         trading = await bypassed_trading(session, found, entry, now)
         if trading and not (force or dry_run):
             raise ConfigError(f"{trading}. Not written; {TRADING_REMEDY}")

@@ -31,6 +31,12 @@ class Followers(NamedTuple):
         return f"It applies to {' and '.join(parts)}." if parts else ""
 
 
+async def read_followers_ahead(session: Session, namespace: str) -> None:
+    """Send at once the lists that :func:`followers_of` and the warnings would ask for one after the other."""
+    pools = session.objects(CAPACITIES.resource, namespace)
+    await together(possible_dependents(session, namespace), session.machines(namespace), pools)
+
+
 async def followers_of(session: Session, schedule: ScheduleId) -> Followers:
     """Return the followers that the user may list, without those that are switched off."""
 
@@ -45,7 +51,6 @@ async def followers_of(session: Session, schedule: ScheduleId) -> Followers:
     with suppress(ApiError, ConfigError):
         schedules = {each for each, _ in await _helped(session, schedule, True)}
         for namespace in sorted({each.namespace for each in schedules}):
-            await together(session.machines(namespace), session.objects(CAPACITIES.resource, namespace))
             with suppress(ApiError, ConfigError):
                 for machine in map(summarize_machine, await session.machines(namespace)):
                     machines += name(machine) if machine.schedule in schedules else []

@@ -9,6 +9,7 @@ from dataclasses import dataclass, replace
 from typing import Final
 
 from fivespot.cli.shared.cluster.kinds import OPTIONAL_KINDS, SCHEDULED_MACHINE
+from fivespot.cli.shared.cluster.read_ahead import together
 from fivespot.cli.shared.cluster.rights import owner_only_in
 from fivespot.cli.shared.cluster.selection import Selection
 from fivespot.cli.shared.cluster.server_time import server_clock
@@ -90,8 +91,10 @@ class WhyQuery:
         """Return the selected ScheduledCapacities. Whoever may not list them does not use them."""
         if self.single:
             return []
+        namespace = self.selection.namespace(session)
+        await together(session.machines(namespace), session.objects(CAPACITIES.resource, namespace))
         try:
-            found = await session.objects(CAPACITIES.resource, self.selection.namespace(session))
+            found = await session.objects(CAPACITIES.resource, namespace)
         except (ForbiddenError, NotServedError):
             return []
         return [obj for obj in found if self.selection.selector.matches(obj.head.labels)]

@@ -70,7 +70,7 @@ def test_why_gives_the_size_of_a_pool_its_blocker_and_its_next_change(lent):
     assert "cannot scale its target" in blocked["headline"]
     for answer, is_scaled in ((healthy, True), (blocked, False)):
         [change] = answer["next"]
-        assert (change["at"], "scaled down" in change["what"]) == ("2030-01-01T00:00:00Z", is_scaled)
+        assert (change["at"], "to 0" in change["what"]) == ("2030-01-01T00:00:00Z", is_scaled)
     assert "2030-01-01" in lent.run("why scap/web").stdout
     assert "joining" not in lent.run(f"doctor -n {lent.namespace} --check machines").stdout
 

@@ -117,7 +117,7 @@ def test_the_size_is_kept_if_it_is_zero_or_applied_by_both(value, server_side, s
 @pytest.mark.contract("E9", "E11")
 def test_the_history_counts_a_period_and_its_ready_replicas():
     status = {}
-    minutes = (UP, at(2)), (UP, at(8)), (UP, UNREACHABLE), (DOWN, at(8, ready=5)), (DOWN, at(2))
+    minutes = (UP, at(2)), (UP, at(8)), (UP, UNREACHABLE), (DOWN, at(8, ready=5, existing=8)), (DOWN, at(2))
     for minute, given in enumerate(minutes):
         status = run(*given, stored=status, after=60 * minute)
     found = totals(status)
