@@ -13,7 +13,19 @@ from fivespot.runtime import Resource, find_condition
 from harness import FLEET_ACCOUNT, MANIFESTS, SYSTEM_NAMESPACE, ManagerProcess, install
 from harness.providers import ProviderKind, provider_crd
 from support import eventually, make_namespace
-from support.capacities import CAPACITY, MAX_SIZE, POOLS, RANGES, VM_POOLS, owning, pool, pool_crd, scaling
+from support.capacities import (
+    CAPACITY,
+    MAX_SIZE,
+    MIN_SIZE,
+    POOLS,
+    RANGES,
+    TIDE,
+    VM_POOLS,
+    owning,
+    pool,
+    pool_crd,
+    scaling,
+)
 from support.spec_edits import CAPACITY_EDITS
 
 pytestmark = pytest.mark.server
@@ -92,7 +104,7 @@ def author(plane, fleet, namespace):
 
 
 @pytest.mark.contract("E8")
-def test_the_author_must_be_allowed_to_do_what_the_controller_will(author, namespace):
+def test_the_author_must_be_allowed_to_do_what_the_controller_will(plane, author, namespace):
     def refused(api, body):
         return refusal(api.create, body, dry_run=True)
 
@@ -102,6 +114,9 @@ def test_the_author_must_be_allowed_to_do_what_the_controller_will(author, names
     assert refused(scaler, scaling("pool", namespace)) == ""
     assert "may not scale" in refused(scaler, scaling("pool", namespace, target="another"))
     assert "may not annotate" in refused(scaler, scaling("pool", namespace, capacity=RANGES))
+    plane.api.create(scaling("ranged", namespace, target="pool", capacity=RANGES))
+    to_values = {"spec": {"capacity": {"activeRange": None, "inactiveRange": None, "activeValue": 1}}}
+    assert "may not annotate" in refusal(scaler.patch, *CAPACITY, "ranged", namespace, to_values)
     assert refused(author(POOLS, ["patch"]), scaling("pool", namespace)) != ""
     assert "may not create and patch" in refused(author(VM_POOLS, ["create"]), owning("pool", namespace))
     assert refused(author(VM_POOLS, ["create", "patch"]), owning("pool", namespace)) == ""
@@ -131,6 +146,10 @@ def test_the_account_changes_only_the_scale_and_the_range_of_what_it_does_not_ow
     owner = {"apiVersion": CAPACITY[0], "kind": CAPACITY[1], "name": "pool", "uid": "1", "controller": True}
     assert refusal(fleet.patch, *POOL, "pool", namespace, {"spec": {"replicas": 3}}, subresource="scale") == ""
     assert refusal(fleet.patch, *POOL, "pool", namespace, {"metadata": {"annotations": {MAX_SIZE: "3"}}}) == ""
+    assert refusal(fleet.patch, *POOL, "pool", namespace, {"metadata": {"annotations": {MIN_SIZE: "1"}}}) == ""
+    for removed, refused in (([MAX_SIZE], True), ([MIN_SIZE, MAX_SIZE, "team"], True), ([MIN_SIZE, MAX_SIZE], False)):
+        removal = {"metadata": {"annotations": dict.fromkeys(removed)}}
+        assert bool(refusal(fleet.patch, *POOL, "pool", namespace, removal)) is refused, removed
     changes = [{"annotations": {"team": "b"}}, {"labels": {"a": "b"}}, {"ownerReferences": [owner]}]
     for kind in (POOL, VM_POOL):
         for patch in ({"spec": {"image": "b"}}, *({"metadata": each} for each in changes)):
@@ -200,6 +219,11 @@ def test_a_restored_target_is_handed_back_where_owner_references_need_rights(own
         (scaling(capacity={"activeRange": RANGES["activeRange"]}), "both activeRange and inactiveRange"),
         (scaling(capacity={**RANGES, "activeRange": {"min": 3, "max": 2}}), "min must not exceed max"),
         (scaling(capacity=RANGES, of=Resource("apps", "v1", "deployments", "Deployment")), "ranges need"),
+        (scaling(capacity={"activeValue": 1, "peaks": [{"schedule": TIDE}]}), "either value or range"),
+        (scaling(capacity={**RANGES, "peaks": [{"schedule": TIDE, "value": 2}]}), "a range beside activeRange"),
+        (scaling(capacity={"activeValue": 1, "peaks": [{"schedule": TIDE, "value": 2}] * 9}), "at most 8"),
+        (owning(capacity={"field": "a", "activeValue": 1, "peaks": [{"schedule": TIDE, "value": 2}]}), "peaks needs"),
+        (scaling(overrides=[{"name": "a", "active": True, "until": "forever"}]), "must be an instant"),
     ],
 )
 def test_specs_that_cannot_work_are_refused(plane, fleet, body, message):
