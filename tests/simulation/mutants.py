@@ -352,7 +352,7 @@ def the_generation_is_not_reported(patch: pytest.MonkeyPatch) -> None:
 
 def the_machine_is_named_after_its_end(patch: pytest.MonkeyPatch) -> None:
     def keep(s: Snapshot, status: dict[str, Any]) -> None:
-        known = s.stored.raw.get("machineRef")
+        known = s.stored.written.raw.get("machineRef")
         if status.get("machineRef") is None and known is not None:
             status["machineRef"] = known
 
@@ -361,7 +361,7 @@ def the_machine_is_named_after_its_end(patch: pytest.MonkeyPatch) -> None:
 
 def the_next_cleanup_is_not_taken_back(patch: pytest.MonkeyPatch) -> None:
     def keep(s: Snapshot, status: dict[str, Any]) -> None:
-        known = s.stored.raw.get("nextCleanup")
+        known = s.stored.written.raw.get("nextCleanup")
         if known is not None:
             status["nextCleanup"] = known
 

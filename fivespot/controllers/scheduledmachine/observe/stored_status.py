@@ -79,10 +79,6 @@ class StoredStatus(msgspec.Struct, frozen=True):
     unwritten_want: str = ""
     host: Host = NO_EVIDENCE
 
-    @property
-    def raw(self) -> Mapping[str, Any]:
-        return self.written.raw
-
     def remembered(self, schedule: Reference) -> Remembered:
         """Return the stored inputs for computing the deadline. ``schedule`` is the current ``spec.schedule``."""
         last_known = self.schedule or HeldVerdict()
@@ -96,7 +92,7 @@ class StoredStatus(msgspec.Struct, frozen=True):
 
     def condition(self, type_: str) -> Condition | None:
         """Return a condition word for word, so that reporting it again changes nothing."""
-        found = find_condition(self.raw.get("conditions"), type_)
+        found = find_condition(self.written.raw.get("conditions"), type_)
         if found is None:
             return None
         return Condition(type_, found.get("status", "Unknown"), _text(found.get("reason")), _text(found.get("message")))
@@ -106,7 +102,7 @@ class StoredStatus(msgspec.Struct, frozen=True):
 
         Once it is adopted, ``status.restoredMachineUID`` identifies it.
         """
-        if machine.uid == self.raw.get("restoredMachineUID"):
+        if machine.uid == self.written.raw.get("restoredMachineUID"):
             return True
         if machine.controller is not None:
             return False
@@ -117,8 +113,8 @@ class StoredStatus(msgspec.Struct, frozen=True):
     @property
     def launch_check(self) -> LaunchCheck | None:
         """The dry runs that condition Launchable reports, if it does."""
-        inputs = _text(self.raw.get("launchCheckHash"))
-        found = find_condition(self.raw.get("conditions"), ConditionType.LAUNCHABLE) if inputs else None
+        inputs = _text(self.written.raw.get("launchCheckHash"))
+        found = find_condition(self.written.raw.get("conditions"), ConditionType.LAUNCHABLE) if inputs else None
         if found is None or found.get("status") not in ("True", "False", "Unknown"):
             return None
         texts = _text(found.get("reason")), _text(found.get("message"))
@@ -135,7 +131,9 @@ class StoredStatus(msgspec.Struct, frozen=True):
 
         It does not if the status already reports that cause, but without ``blocksServer``.
         """
-        return cause.blocks_server and (self.raw.get("blocksServer") is True or self.written.decided_by != cause.want)
+        return cause.blocks_server and (
+            self.written.raw.get("blocksServer") is True or self.written.decided_by != cause.want
+        )
 
 
 class _StatusOnly(TypedDict, total=False):
@@ -196,7 +194,7 @@ def read_stored_children(body: Mapping[str, Any]) -> StoredStatus:
 
 
 def _awaits_node(stored: StoredStatus) -> bool:
-    is_unready = stored.raw.get("ready") is False and bool(stored.machine_uid)
+    is_unready = stored.written.raw.get("ready") is False and bool(stored.machine_uid)
     return is_unready and not stored.host.taken_back and stored.written.decided_by == Want.ACTIVE
 
 

@@ -43,10 +43,10 @@ _WITHOUT_DEADLINE: Final = (Want.RECLAIMED, Want.TAKEN_BACK, Want.DISABLED)
 def with_history(snapshot: Snapshot, plan: Plan, times: Timeliness, status: dict[str, Any]) -> dict[str, Any]:
     """Add the updated history to a status. It stays as it is unless the status or the schedule's next change is new."""
     stored = snapshot.stored
-    if "history" in stored.raw:
-        status["history"] = stored.raw["history"]
+    if "history" in stored.written.raw:
+        status["history"] = stored.written.raw["history"]
     next_change = _next_change(snapshot)
-    if status == stored.raw and not lacks_announcement(stored.history, next_change, snapshot.now):
+    if status == stored.written.raw and not lacks_announcement(stored.history, next_change, snapshot.now):
         return status
     status["history"] = advance(stored.history, _history_inputs(snapshot, plan, times, status, next_change))
     return status

@@ -186,7 +186,7 @@ class Reporter:
         cause = error_words(run.error) if run.error is not None else ""
         try:
             written, _ = await self._writer.write(
-                run.obj, status, snapshot.stored.raw, new, interval=interval, cause=cause
+                run.obj, status, snapshot.stored.written.raw, new, interval=interval, cause=cause
             )
         except (ConflictError, StaleReadError):
             raise
@@ -199,7 +199,7 @@ class Reporter:
                 self.metrics.status_remembered(snapshot, plan)
         if status.due is None:
             run.record.reworded_since = None
-        self.metrics.history.stored(run.record, snapshot, snapshot.stored.raw if written is None else new)
+        self.metrics.history.stored(run.record, snapshot, snapshot.stored.written.raw if written is None else new)
         if written is None:
             return None
         self.metrics.status_written(snapshot, plan)
@@ -222,7 +222,7 @@ class Reporter:
 
     def _interval(self, record: Record, snapshot: Snapshot, plan: Plan, new: dict[str, Any]) -> float:
         """A3.2, B5.7: seconds between writes that change displayed values alone; 0 for any other change."""
-        old = snapshot.stored.raw
+        old = snapshot.stored.written.raw
         if schedule_text_only(old, new):
             return self._timings.edit_interval if schedule_edited(snapshot, old) else self._timings.display_interval
         if plan.repeated and text_only(old, new):
@@ -310,7 +310,7 @@ def _cancels_shutdown(snapshot: Snapshot, plan: Plan) -> bool:
 
 def _is_retry(snapshot: Snapshot, plan: Plan, new: dict[str, Any]) -> bool:
     """Whether status reports an earlier failure of the same steps, which stays true until they succeed."""
-    old = snapshot.stored.raw
+    old = snapshot.stored.written.raw
     if plan.repeated:
         return text_only(old, new)
     recorded = all(old.get(name) == new.get(name) for name in _OWN_DELETION_FIELDS)

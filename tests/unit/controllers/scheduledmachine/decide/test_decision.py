@@ -271,7 +271,7 @@ def test_a_running_machine_is_held_and_reported_only_once_it_has_lasted() -> Non
     assert plan.wake == NOW + timedelta(seconds=1)
     assert condition(stored, "Ready") == ("True", "MachineReady")
     assert condition(stored, "SpotScheduleResolved") == ("True", "Resolved")
-    assert stored["spotSchedule"] == before.raw["spotSchedule"]
+    assert stored["spotSchedule"] == before.written.raw["spotSchedule"]
     _, stored = judged(blind(30.0, stored=before, machine=ready_machine()))
     assert condition(stored, "Ready") == ("Unknown", "ProviderUnreadable")
     assert condition(stored, "SpotScheduleResolved") == ("Unknown", "ProviderUnreadable")
@@ -296,7 +296,7 @@ def test_nothing_is_said_about_a_new_reference_before_it_has_lasted(changed: boo
     remembered = stored_status() if changed else stored_status({})
     off = replace(REFERENCES_OTHER, enabled=False)
     _, stored = judged(blind(1.0, spec=off, stored=remembered, fresh=not changed))
-    assert stored.get("spotSchedule") == remembered.raw.get("spotSchedule")
+    assert stored.get("spotSchedule") == remembered.written.raw.get("spotSchedule")
     assert condition(stored, "SpotScheduleResolved") is None
     assert decide(blind(1.0, spec=REFERENCES_OTHER, stored=remembered, fresh=not changed)).quiet
 

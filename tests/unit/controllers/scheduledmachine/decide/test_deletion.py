@@ -150,7 +150,7 @@ def test_status_changes_with_the_warning_so_that_it_is_reported_and_only_then() 
     assert merge_diff(stored, build_status(s, plan))
     assert any(n.reason == FINALIZER_TIMEOUT for n in status_events(s, plan, build_status(s, plan)))
     told = after(s, plan)
-    assert merge_diff(told.stored.raw, judged(told)[1]) == {}
+    assert merge_diff(told.stored.written.raw, judged(told)[1]) == {}
 
 
 @pytest.mark.contract("B3.3")

@@ -91,7 +91,7 @@ def test_a_start_is_late_although_an_older_definition_drops_its_time():
     for count in (10, 20, 30):
         assert late(s) is None
         s = later(s, count)
-        pruned = {name: value for name, value in s.stored.raw.items() if name != "startRequestedTime"}
+        pruned = {name: value for name, value in s.stored.written.raw.items() if name != "startRequestedTime"}
         s = replace(s, stored=read_stored_status({"status": pruned}))
     assert late(s) == "NotReadyInTime"
 

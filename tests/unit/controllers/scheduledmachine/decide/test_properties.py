@@ -236,7 +236,7 @@ def test_a_report_that_was_written_is_not_written_again(s: Snapshot) -> None:
     assume(not plan.quiet and plan.ask is None and not plan.steps)
     told, again = settled_again(s, plan)
     event(f"settled {plan.settled}")
-    assert merge_diff(told.stored.raw, build_status(told, again)) == {}
+    assert merge_diff(told.stored.written.raw, build_status(told, again)) == {}
     events = status_events(told, again, build_status(told, again))
     assert [event for event in events if not event.once] == []
     if plan.settled:
@@ -249,7 +249,7 @@ def test_a_report_that_was_written_is_not_written_again(s: Snapshot) -> None:
 @given(snapshots)
 def test_timestamps_move_only_with_the_status_of_a_condition(s: Snapshot) -> None:
     stored = build_status(s, decide(s))
-    before = s.stored.raw.get("conditions")
+    before = s.stored.written.raw.get("conditions")
     for entry in stored["conditions"]:
         old = find_condition(before, entry["type"])
         if old is not None and old["status"] == entry["status"]:

@@ -152,7 +152,7 @@ def test_fields_are_cleared_when_they_are_no_longer_true() -> None:
         "spotSchedule",
         "conditions",
     }
-    assert merge_diff(full.raw, stored)["nodeRef"] is None
+    assert merge_diff(full.written.raw, stored)["nodeRef"] is None
 
 
 @pytest.mark.contract("B4.5")
