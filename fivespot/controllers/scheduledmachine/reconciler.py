@@ -251,7 +251,7 @@ def _needs_announcer(snapshot: Snapshot | None) -> bool:
     if snapshot is None:
         return False
     handback, machine = snapshot.spec.handback, snapshot.world.machine
-    if handback is not None and handback.announce:
+    if snapshot.announcement_error or (handback is not None and handback.announce):
         return True
     return machine is not None and (names.LABEL_UNTIL in machine.head.labels or machine.guarded)
 

@@ -11,6 +11,7 @@ from typing import Final, NamedTuple
 
 from fivespot.api import Reason, names
 from fivespot.lending.kinds import SCHEDULED_MACHINES
+from fivespot.lending.problems import WILL_BE_RETRIED
 from fivespot.runtime import (
     FivespotError,
     ForbiddenError,
@@ -29,6 +30,7 @@ from ..decide.guard import guard_orders
 from ..decide.run import Run
 from ..decide.step_errors import REFUSALS
 from ..observe.informers import MachineInformers
+from ..observe.record import Record
 from ..observe.world import machine_resource
 from ..timings import RETRIES, Timings
 from .background_queue import BackgroundQueue
@@ -49,6 +51,7 @@ class _Request(NamedTuple):
     machine: Head
     capi_version: str
     lacking: Announcement
+    record: Record
 
 
 class _Failures(NamedTuple):
@@ -91,20 +94,26 @@ class Announcer:
         key, (snapshot, plan) = run.obj.key, run.decided
         machine = run.results.machine or snapshot.machine
         if machine is None or self._context.settings.dry_run:
-            self.forget(key)
-            return None
+            return self._nothing_to_write(run, None)
         lacking = announcement(snapshot, plan, machine)
         if machine.guarded:
             lacking = lacking.plus(guard_orders(snapshot, plan, machine))
-        wake = lacking.wake
         clock = self._context.clock
+        wake = None if lacking.wake is None else max((lacking.wake - clock.now()).total_seconds() + 0.001, 0.0)
         if not lacking.change and not lacking.annotations:
-            self.forget(key)
-        elif (wait := self._failures.get(key, _Failures()).retry_at - clock.monotonic()) > 0:
+            return self._nothing_to_write(run, wake)
+        if (wait := self._failures.get(key, _Failures()).retry_at - clock.monotonic()) > 0:
             return wait
-        elif key not in self.queue.running:
-            self.queue.put(key, _Request(snapshot.head, machine.head, snapshot.world.capi.version, lacking))
-        return None if wake is None else max((wake - clock.now()).total_seconds() + 0.001, 0.0)
+        if key not in self.queue.running:
+            request = _Request(snapshot.head, machine.head, snapshot.world.capi.version, lacking, run.record)
+            self.queue.put(key, request)
+        return wake
+
+    def _nothing_to_write(self, run: Run, wake: float | None) -> float | None:
+        """If the status of this run still tells of a failure, the next run follows at once."""
+        self.forget(run.obj.key)
+        had_failed, run.record.announcement_error = run.record.announcement_error, ""
+        return 0.0 if had_failed else wake
 
     async def _write(self, key: Key, request: _Request) -> None:
         machines, cache = machine_resource(self._informers, request.capi_version), self._informers.machines
@@ -126,6 +135,7 @@ class Announcer:
             self._failed(key, request, error)
         else:
             self._failures.pop(key, None)
+            request.record.announcement_error = ""
 
     def _failed(self, key: Key, request: _Request, error: Exception | None) -> None:
         """Put the next try off, and report an error that does not pass by itself."""
@@ -139,10 +149,12 @@ class Announcer:
         cause = str(error) or f"the patch was not answered within {_SECONDS:g} s"
         if isinstance(error, ForbiddenError):
             cause += "; apply the admission policies of this release, and allow the labels in your own"
-        message = f"the labels of spec.handback.announce are outdated, so jobs may be cut off; will be retried: {cause}"
+        effect = "the labels of spec.handback.announce are outdated, so jobs may be cut off"
         token = f"{request.machine.uid}/labels"
         if names.LABEL_STOP_AT in request.lacking.change or request.lacking.annotations:
-            message = f"the guard's label or hook is outdated, and the host keeps its time; will be retried: {cause}"
+            effect = "the guard's label or hook is outdated, and the host keeps its time"
             token = f"{request.machine.uid}/guard"
+        request.record.announcement_error = f"{cause}; {effect}"
+        message = f"{effect}; {WILL_BE_RETRIED}{cause}"
         note = EventNote(reason=Reason.ANNOUNCEMENT_FAILED, message=message, warning=True, once=token)
         self._context.events.note(ObjectRef.of(SCHEDULED_MACHINES, request.owner), note)

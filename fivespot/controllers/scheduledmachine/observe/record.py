@@ -53,6 +53,7 @@ class Record:
     :ivar refusal: the last step that the API server refused, and the desired state (``Want``) at that time.
     :ivar attempt: the last creation, until status names its Machine.
     :ivar launch_check: the last dry runs, made at ``launch_checked``.
+    :ivar announcement_error: why the Machine's labels or hook cannot be written, once that keeps failing.
     :ivar reworded_since: since when a status write has been deferred that changes only messages.
     :ivar node_ready: the Machine's node was Ready at the last report.
     :ivar cancelled: the Machine whose shutdown was cancelled, and when.
@@ -84,6 +85,7 @@ class Record:
     # act
     launch_check: LaunchCheck | None = None
     launch_checked: float | None = None
+    announcement_error: str = ""
     # report
     status: StatusRecord = field(default_factory=StatusRecord)
     reworded_since: float | None = None

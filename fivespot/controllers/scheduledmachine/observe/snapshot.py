@@ -259,6 +259,7 @@ class Snapshot(msgspec.Struct, frozen=True, dict=True):
     :param booking: the server's first booking that is in force or still to come, on any of its ScheduledMachines.
     :param rejoined: uids of past Machines whose server has joined again for another ScheduledMachine.
     :param pool_problem: why nothing would reset a host of its pool; None while the pool is not listed.
+    :param announcement_error: why the Machine's labels or hook cannot be written, once that keeps failing.
     """
 
     now: datetime
@@ -291,6 +292,7 @@ class Snapshot(msgspec.Struct, frozen=True, dict=True):
     booking: Booking | None = None
     rejoined: frozenset[str] = frozenset()
     pool_problem: str | None = ""
+    announcement_error: str = ""
 
     @cached_property
     def verdict(self) -> EffectiveVerdict:

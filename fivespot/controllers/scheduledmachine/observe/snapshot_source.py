@@ -111,6 +111,7 @@ class SnapshotSource:
             leading_for=running,
             rejoined=self._informers.rejoined(obj.key, unconfirmed) if unconfirmed else frozenset(),
             pool_problem=self._informers.pools.problem(namespace, spec),
+            announcement_error=record.announcement_error,
         )
         if record.inherited:
             # Hand-backs that are in status by now, or have ended, must not be added again.

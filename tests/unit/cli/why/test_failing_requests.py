@@ -105,3 +105,24 @@ def test_the_time_of_a_return_stays_after_somebody_else_has_deleted_the_machine(
         said.append(why(lab)["headline"])
     assert status(lab)["machineDeletionTime"].startswith("2027-03-01T18:05:0")
     assert said[0] == said[1]
+
+
+@pytest.mark.parametrize("ends_by", ["recovery", "release"])
+def test_a_hold_that_cannot_reach_the_guard_is_a_failing_request_and_promises_no_time(lab, ends_by):
+    lent(lab)
+    lab.rig.cluster.faults.add(Rule(WEBHOOK_DOWN, verb="patch", resource="machines"))
+    lab.run("hold lab-1 --until 12:00")
+    lab.rig.wait(600)
+    for command in ("why lab-1", "tree", "doctor --check machines"):
+        assert WEBHOOK in " ".join(lab.run(command).split()), command
+    assert "12:00" not in " ".join(
+        each["what"] + str(each["at"]) for each in why(lab)["next"] if "drain" in each["what"]
+    )
+
+    if ends_by == "recovery":
+        lab.rig.cluster.faults.clear()
+    else:
+        lab.run("release lab-1")
+    lab.rig.wait(600)
+    assert "requestFailingSince" not in status(lab)
+    assert WEBHOOK not in lab.run("why lab-1")
