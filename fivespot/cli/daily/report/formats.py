@@ -250,7 +250,7 @@ def _outage_note(report: Report) -> str:
     if (outage := report.longest_outage) is not None:
         start, end = (moment(report.zone, each.replace(second=0)) for each in (outage.start, outage.end))
         when = f"since {start}" if outage.end == report.now else f"from {start} to {end}"
-    return f"No manager reported {when}. OFFERED and the starts lack that time."
+    return f"The manager or a schedule did not report {when}. OFFERED and the starts lack that time."
 
 
 def _cells(row: Row, zone: Zone) -> dict[str, str]:

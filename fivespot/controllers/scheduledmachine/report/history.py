@@ -139,7 +139,7 @@ def _next_change(snapshot: Snapshot) -> datetime | None:
 
 
 def _unwanted_during_outage(snapshot: Snapshot, plan: Plan) -> bool:
-    """B14.11: whether this manager found a lent machine unwanted when it began to lead.
+    """B14.11: whether a lent machine was found unwanted by a new leader, or by a schedule that reported late.
 
     Without a deadline, status does not tell when the machine had to go. That may have been seconds or days before.
     """
@@ -149,6 +149,8 @@ def _unwanted_during_outage(snapshot: Snapshot, plan: Plan) -> bool:
     booked = stored.written.booked_from is not None and stored.written.booked_from <= snapshot.now
     if not without_deadline or booked or stored.shutdown_requested is None:
         return False
+    if plan.want is Want.INACTIVE and _schedule_closed_late(stored.history, stored.shutdown_requested):
+        return True
     # Stored instants are rounded down to the second, so this can be just below zero.
     led_before_shutdown = snapshot.leading_for - (snapshot.now - stored.shutdown_requested).total_seconds()
     if not -1 <= led_before_shutdown <= SLACK.total_seconds():
@@ -157,6 +159,13 @@ def _unwanted_during_outage(snapshot: Snapshot, plan: Plan) -> bool:
     if history is None or history.current is None:
         return False
     return (snapshot.now - history.current.wanted).total_seconds() > snapshot.leading_for + 1
+
+
+def _schedule_closed_late(history: object, shutdown_requested: datetime) -> bool:
+    """Whether the shutdown ended a time in which the change that the schedule had announced was overdue."""
+    windows = read_windows(value_at(history, "windows"))
+    spans = [] if windows is None else windows.kept()
+    return any(span.unmanaged and abs(span.end - shutdown_requested) <= SLACK for span in spans)
 
 
 class HistoryCounters:
