@@ -5,11 +5,12 @@ It prepares the join and cleans up afterwards. The guard is its service, which s
 The folder ``host`` has the shell files. Begin with ``fivespot-host``.
 """
 
-from .bootstrap import Target, clean_up_command, with_clean_up, with_guard
+from .bootstrap import INSTALLED_SCRIPT, Target, clean_up_command, with_clean_up, with_guard
 from .refusals import REFUSALS, TAKEN_BACK
 from .unsupported import why_no_script, why_unsupported
 
 __all__ = [
+    "INSTALLED_SCRIPT",
     "REFUSALS",
     "TAKEN_BACK",
     "Target",

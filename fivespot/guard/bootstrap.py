@@ -20,7 +20,7 @@ DELIVERY_FOLDER: Final = "/run/fivespot-delivery"
 STATE_FOLDER: Final = "/var/lib/fivespot-host"
 
 _DELIVERED: Final = f"{DELIVERY_FOLDER}/fivespot-host"
-_INSTALLED: Final = f"{STATE_FOLDER}/fivespot-host"
+INSTALLED_SCRIPT: Final = f"{STATE_FOLDER}/fivespot-host"
 _SPECIAL_BYTE: Final = re.compile(rb"[^-A-Za-z0-9_./:]")
 
 
@@ -60,7 +60,7 @@ class Target(NamedTuple):
 
 def clean_up_command(target: Target) -> str:
     """Return the provider's command that undoes a join with the script. It does nothing on any other server."""
-    return f"sh -c 'test ! -e {_INSTALLED} || exec sh {_INSTALLED} clean-up {_words(target.settings)}'"
+    return f"sh -c 'test ! -e {INSTALLED_SCRIPT} || exec sh {INSTALLED_SCRIPT} clean-up {_words(target.settings)}'"
 
 
 def with_clean_up(bootstrap: Mapping[str, Any], target: Target) -> dict[str, Any]:
@@ -100,12 +100,12 @@ def _with_script(bootstrap: Mapping[str, Any], settings: Mapping[str, str], *, g
     unpack = _command(f"-c 'cat {' '.join(file['path'] for file in files)} | {UNPACK} >{_DELIVERED}'")
     clear = _command(f"{_DELIVERED} clear {words}")
     begin = _command(f"{_DELIVERED} {'arm' if guarded else 'record'} {words}")
-    verify = [_command(f"{_INSTALLED} verify {settings['lending']}")] if guarded else []
+    verify = [_command(f"{INSTALLED_SCRIPT} verify {settings['lending']}")] if guarded else []
 
     spec["files"] = [*(spec.get("files") or ()), *files]
     # A reset comes first, to spare what the spec's own commands prepare. The rest comes last, so they can install curl.
     spec[kind.before_join] = [unpack, clear, *(spec.get(kind.before_join) or ()), begin]
-    spec[kind.after_join] = [*verify, _command(f"{_INSTALLED} reserve"), *(spec.get(kind.after_join) or ())]
+    spec[kind.after_join] = [*verify, _command(f"{INSTALLED_SCRIPT} reserve"), *(spec.get(kind.after_join) or ())]
     return {**bootstrap, "spec": spec}
 
 

@@ -22,6 +22,7 @@ _OTHER_NODE: Final = (
     "if that node is needed, stop listing the server, but if you have cleanUpCommands of your own, first remove the "
     "provider's SSH key from it, because they run even after a refusal; otherwise reset or uninstall that node"
 )
+_OWN_LIST: Final = "if you have cleanUpCommands of your own, first remove the provider's SSH key from that server"
 _NEXT_WINDOW: Final = "wait for the next window"
 _UNCHANGED_DATA: Final = "check that nothing changes or skips the commands of the bootstrap data"
 
@@ -56,10 +57,11 @@ REFUSALS: Final = {
     189: Refusal("the guard cannot read its Node", "let the server reach the API server without an HTTP proxy"),
     190: Refusal(
         "the server at this address was prepared with another hostID",
-        "correct the address or the hostID, or prepare the server again if its hostID has changed",
+        f"correct the address or the hostID, or prepare the server again if its hostID has changed; {_OWN_LIST}",
     ),
     191: Refusal(
         "the server is lent to another cluster",
-        "correct the address, or end that lending with the command that journalctl -t fivespot-host names there",
+        "correct the address, or end that lending with the command that journalctl -t fivespot-host names there; "
+        + _OWN_LIST,
     ),
 }

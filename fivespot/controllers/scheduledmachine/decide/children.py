@@ -10,7 +10,7 @@ import msgspec
 from fivespot import api
 from fivespot.api import names
 from fivespot.contract.guard import time_label
-from fivespot.guard import Target, clean_up_command, why_no_script, with_clean_up
+from fivespot.guard import INSTALLED_SCRIPT, Target, clean_up_command, why_no_script, with_clean_up
 from fivespot.lending.child_kinds import (
     K0S_WORKER_CONFIG,
     KUBEADM_CONFIG,
@@ -25,6 +25,7 @@ from fivespot.lending.cluster_api import EXCLUDE_DRAIN, EXCLUDE_VOLUMES
 from fivespot.lending.guard_marks import GuardMark, guard_bootstrap
 from fivespot.lending.kinds import SCHEDULED_MACHINES
 from fivespot.lending.reset import clean_up_field, leaves_reset_to_us, reset_command
+from fivespot.lending.status import items_at
 from fivespot.runtime import Head, Object, Resource, owner_reference
 from fivespot.runtime.objects import group_of
 
@@ -125,6 +126,15 @@ def _is_cleaned_by_script(body: Mapping[str, Any]) -> bool:
     return _leaves_clean_up_to_us(body) and not why_no_script(_decoded(body["spec"]["bootstrapSpec"]))
 
 
+def _list_calls_script(body: Mapping[str, Any]) -> bool:
+    remote = body["spec"]["infrastructureSpec"]
+    if remote["kind"] != REMOTE_MACHINE or _joins_by_job(body):
+        return False
+    commands = items_at(_decoded(remote["spec"]), clean_up_field(remote["apiVersion"]))
+    is_called = any(INSTALLED_SCRIPT in str(command) for command in commands)
+    return is_called and not why_no_script(_decoded(body["spec"]["bootstrapSpec"]))
+
+
 def _is_kubeadm_by_k0smotron(body: Mapping[str, Any]) -> bool:
     spec = body["spec"]
     return (spec["bootstrapSpec"]["kind"], spec["infrastructureSpec"]["kind"]) == (KUBEADM_CONFIG, REMOTE_MACHINE)
@@ -153,7 +163,7 @@ def _prepare_clean_up(built: dict[str, Any], body: Mapping[str, Any], target: Ta
     if guard is not None:
         _editable_spec(built)
         guard_bootstrap(built, target, guard)
-    elif _is_cleaned_by_script(body):
+    elif _is_cleaned_by_script(body) or _list_calls_script(body):
         _editable_spec(built)
         built |= with_clean_up(built, target)
     elif _is_kubeadm_by_k0smotron(body) and not _joins_by_job(body):

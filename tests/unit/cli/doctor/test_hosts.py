@@ -85,6 +85,9 @@ def test_the_commands_of_a_pooled_host_are_those_of_the_pool(rig):
     [[command]] = json.loads(shlex.split(finding["command"])[-1])["spec"]["machine"].values()
     assert RESET in command
 
+    rig.of(SIMULATED_REMOTE.pooled, "entry").edit(machine={"customCleanUpCommands": []})
+    assert check(rig) == []
+
 
 def test_a_host_with_the_address_or_the_name_of_a_permanent_node_is_an_error(rig):
     status = {"addresses": [{"type": "InternalIP", "address": "192.0.2.99"}]}

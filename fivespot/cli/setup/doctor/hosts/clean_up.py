@@ -68,7 +68,7 @@ def _lacks_clean_up(host: Host, remote: Mapping[str, Any], field: str) -> bool:
     if any(MARK in each for each in commands):
         # Only a join by kubeadm leaves that file.
         return host.bootstrap_kind != KUBEADM_CONFIG
-    return not commands and host.bootstrap_kind not in RESET_BY_K0SMOTRON
+    return remote.get(field) is None and host.bootstrap_kind not in RESET_BY_K0SMOTRON
 
 
 def _check_spares_etcd(host: Host, commands: Sequence[object], edited: str, result: CheckResult) -> None:
