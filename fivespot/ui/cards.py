@@ -195,6 +195,9 @@ def _unreachable(machine: MachineRow, now: int) -> Standing:
 
 
 def _not_joined(machine: MachineRow) -> Standing:
+    if machine.join_withheld:
+        note = 'It was taken back on the server, and joins after the time that "fivespot-host status" shows there.'
+        return Standing("off", "Taken back", note)
     if not machine.wanted:
         cause = "The cluster did not use it this time."
     elif machine.not_joined:

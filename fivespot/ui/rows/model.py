@@ -112,6 +112,7 @@ class MachineRow(_Row, frozen=True, tag="machine"):
     :param vacated: when the server was free, as its guard has reported.
     :param silent_since: since when its guarded server is unreachable.
     :param not_joined: its start has failed so far, and nothing suggests that jobs run on the server.
+    :param join_withheld: the server refuses its join, because its owner has taken it back there.
     :param forecast: the id of its :class:`RowForecast`; "" while it is blocked.
     :param seen: the changes of ``unusual`` that this process saw, which no status records; the feed sets it.
     """
@@ -160,6 +161,7 @@ class MachineRow(_Row, frozen=True, tag="machine"):
     vacated: int | None = None
     silent_since: int | None = None
     not_joined: bool = False
+    join_withheld: bool = False
     forecast: str = ""
     past: msgspec.Raw = NO_PAST
     seen: tuple[tuple[int, str, str], ...] = ()

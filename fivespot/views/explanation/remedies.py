@@ -119,7 +119,7 @@ def _for_unconfirmed_handbacks(evaluated: Evaluated) -> Iterator[Remedy]:
         elif handback.reason == Reason.NO_RECEIPT:
             advice = f"{by_guard}; if it is still lent, first run {TAKE_BACK_COMMAND} there"
         else:
-            advice = by_ps
+            advice = f"{by_ps}; if they do, first run its cleanUpCommands there, or without any {CLEAN_UP_COMMAND}"
         command = f"fivespot confirm {head.namespace}/{head.name} --uid {handback.machine_uid}"
         yield Remedy("ConfirmHandback", advice, command, always_shown=handback.reason == Reason.NOT_CLEANED_UP)
 
