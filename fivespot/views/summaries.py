@@ -27,7 +27,7 @@ from fivespot.lending.set_counts import describe_changes
 from fivespot.lending.status import Status, items_at, mapping_at, read_instant, text_at, value_at
 from fivespot.runtime import Key, Object
 from fivespot.runtime.objects import group_of, rfc3339
-from fivespot.views.blockers import FaultBelow, stale_schedule
+from fivespot.views.blockers import FaultBelow, stale_schedule, stopped_below
 from fivespot.views.facts import Claim, Fact
 from fivespot.views.plain_words import plain
 from fivespot.views.schedule_warnings import own_warnings, schedule_warnings, warnings_for_machines
@@ -99,8 +99,9 @@ class ScheduleSummary:
         )
 
     def staleness(self, now: datetime) -> Problem | None:
-        """Return the problem of its machines if its controller is overdue with a report."""
-        return stale_schedule(self.id.name, self.next, self.edited if self.outdated else None, now, self._because)
+        """Return the problem of its machines if its controller, or that of a schedule below it, is overdue."""
+        own = stale_schedule(self.id.name, self.next, self.edited if self.outdated else None, now, self._because)
+        return own or stopped_below(self.id.name, self.fault_below)
 
     def detail(self, now: datetime) -> str:
         """What a list says of it: its problem, else its warning, and its message."""

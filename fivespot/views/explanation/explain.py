@@ -301,7 +301,9 @@ def _differing_report(evaluated: Evaluated) -> Statement | None:
 def _fault_below(evaluated: Evaluated, health: Health) -> Iterator[Statement]:
     """Yield the warning of a schedule that fails below the machine's own, unless a problem already tells of it."""
     below = evaluated.related.fault_below
-    if below is None or (below.is_cause and any(map(health.problem, (Code.OUT_OF_DATE, Code.NO_VERDICT)))):
+    if below is None:
+        return
+    if (below.is_cause or below.stopped) and any(map(health.problem, (Code.OUT_OF_DATE, Code.NO_VERDICT))):
         return
     message = f"{evaluated.snapshot.spec.schedule} depends on a schedule that fails: {below.message}"
     yield Statement("SourceFailing", "True", "SourceFailing", clean(message, _TEXT))

@@ -133,7 +133,7 @@ def _for_failing_schedule(evaluated: Evaluated) -> Iterator[Remedy]:
     see_manager = [Remedy("CheckManager", "see whether the manager runs", SEE_MANAGER)] if kind in SHIPPED else []
     if (below := evaluated.related.fault_below) is not None:
         yield remedy_below(below)
-        if below.is_cause:
+        if below.is_cause or below.stopped:
             return
     if isinstance(resolution, Unresolved):
         defined = GroupKind(names.PROVIDER_GROUP, kind) in evaluated.plurals
