@@ -24,6 +24,19 @@ def test_no_view_says_anything_untrue(seed):
     TruthDay(seed).play()
 
 
+DISTURBANCES = {
+    8100010: "an override on a composite whose provider has stopped",
+    8100090: "a reclaim calls a join off",
+    8100102: "a composite goes on with the old verdict of a market",
+}
+
+
+@pytest.mark.costly
+@pytest.mark.parametrize("seed", DISTURBANCES, ids=DISTURBANCES.get)
+def test_no_view_says_anything_untrue_after_a_rare_disturbance(seed):
+    TruthDay(seed).play()
+
+
 def _undisturbed(seed):
     return TruthDay(seed, Story(seed, disturbed=False))
 

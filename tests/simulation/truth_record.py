@@ -192,6 +192,12 @@ class Judge:
         has_joined = any({"lent", "Node"} <= seen for _, seen in self.record.between(outage.end + EARLY, self.asked))
         return outage.what in OF_SERVER and was_struck and not has_joined
 
+    def join_was_called_off(self):
+        """Whether the last Machine was deleted during its join, of which Cluster API then tells nothing (B18.12)."""
+        with_machine = [seen for time, seen in self.record.seen if time <= self.asked and "gone" not in seen]
+        last_live = next((seen for seen in reversed(with_machine) if "Machine" in seen), {"joins"})
+        return bool(with_machine) and "joins" in last_live
+
     def is_troubled(self):
         """Whether anything stands between the host and what is wanted of it, or has left its mark on it."""
         if self.outage_still_counts() or (self.host != BYSTANDER and self.story.has("duplicate", time=self.asked)):

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import time
 
+from fivespot.lending.problems import Code
 from testhosts import NAMESPACE
 from testhosts.tenants import JOB, list_processes, stubborn_pods
 
@@ -86,7 +87,7 @@ def take_back(lending: Lending) -> None:
 
     lending.open_again()
     lending.until(lambda: lending.status.reason == "TakenBackOnHost", "the host refuses a join within two hours")
-    assert not lending.row().problems
+    assert [each.code for each in lending.row().problems] == [Code.PENDING]
     # The two hours are over.
     lending.host.run("rm /var/lib/fivespot-host/kept-until /run/fivespot-host/kept-until")
     lending.await_next_join()
