@@ -119,7 +119,7 @@ def _for_unconfirmed_handbacks(evaluated: Evaluated) -> Iterator[Remedy]:
         elif handback.reason == Reason.NO_RECEIPT:
             advice = f"{by_guard}; if it is still lent, first run {TAKE_BACK_COMMAND} there"
         else:
-            advice = by_ps
+            advice = f"{by_ps}; if they do, first run its cleanUpCommands there, or without any {CLEAN_UP_COMMAND}"
         command = f"fivespot confirm {head.namespace}/{head.name} --uid {handback.machine_uid}"
         yield Remedy("ConfirmHandback", advice, command, always_shown=handback.reason == Reason.NOT_CLEANED_UP)
 
@@ -133,7 +133,7 @@ def _for_failing_schedule(evaluated: Evaluated) -> Iterator[Remedy]:
     see_manager = [Remedy("CheckManager", "see whether the manager runs", SEE_MANAGER)] if kind in SHIPPED else []
     if (below := evaluated.related.fault_below) is not None:
         yield remedy_below(below)
-        if below.is_cause:
+        if below.is_cause or below.stopped:
             return
     if isinstance(resolution, Unresolved):
         defined = GroupKind(names.PROVIDER_GROUP, kind) in evaluated.plurals
