@@ -315,7 +315,7 @@ class CapitalMarketsScheduleSpec(ApiModel):
     """Not active at and after this instant."""
     lead_time: LongDuration | None = None
     """Time by which each session opens earlier, so that machines are up in time: a duration such as 90m or 1h30m, at
-    most 168h."""
+    most 168h. Without it, a composite that has the market under not closes 15 minutes before each session."""
     lag_time: LongDuration | None = None
     """Time by which each session closes later, so that work in progress can end: a duration such as 90m or 1h30m, at
     most 168h."""

@@ -44,10 +44,12 @@ class Exclusions(NamedTuple):
 
     :param in_force: active while every market under ``not`` has a calendar in force. The result needs that.
     :param margins: active while lead and lag time may widen the result.
+    :param no_opening: active except in the margin before a market under ``not`` opens. The result needs that too.
     """
 
     in_force: Outlook | None = None
     margins: Outlook | None = None
+    no_opening: Outlook | None = None
 
 
 NO_EXCLUSIONS: Final = Exclusions()
@@ -86,12 +88,11 @@ class Composition(NamedTuple):
 
         :param status: the stored status of the CompositeSchedule.
         """
-        in_force, margins = self.exclusions
+        in_force, margins, no_opening = self.exclusions
 
         def result(at: datetime) -> StateSpan:
             spans = [clause.span(outlooks, at) for clause in self.clauses]
-            if in_force is not None:
-                spans.append(in_force(at))
+            spans += [needed(at) for needed in (in_force, no_opening) if needed is not None]
             return at_least(len(spans), spans, True)
 
         closed = self._lag_start(result, status.get("result"), now) if self.lag else None

@@ -156,7 +156,13 @@ class Members:
         def outlook_of(target: Target) -> Outlook:
             return self.get(target).certain if certain else self.get(target).outlook
 
-        return exclusions_of(members, under_not, self.dependencies, outlook_of if has_margins else None)
+        def is_overdue(target: Target) -> bool:
+            member = self.get(target)
+            return member.silent and member.announced is not None and not member.outlook(self._lookahead.now).state
+
+        return exclusions_of(
+            members, under_not, self.dependencies, outlook_of, is_overdue=is_overdue, has_margins=has_margins
+        )
 
     def _from_spec(self, target: Target, *, certain: bool = False) -> Outlook:
         """Compute a schedule's outlook from its spec and its dependencies, or from what is certain of those."""

@@ -179,6 +179,8 @@ def _message(
     if (in_force := rule.exclusions.in_force) is not None and not in_force(at).state:
         return "a market under not has no calendar in force"
     failed = [clause for clause in rule.clauses if clause.span(outlooks, at).state is False]
+    if not failed and (no_opening := rule.exclusions.no_opening) is not None and not no_opening(at).state:
+        return "a market under not is about to open; its leadTime sets this margin"
 
     def deciding(clause: Clause) -> str:
         state = clause.active != bool(failed)

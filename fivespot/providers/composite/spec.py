@@ -47,7 +47,7 @@ class CompositeScheduleSpec(ApiModel):
     any: _Members | None = None
     """Schedules of which at least one must be active."""
     not_: Annotated[_Members | None, Field(alias="not")] = None
-    """Schedules of which none may be active."""
+    """Schedules of which none may be active. A market without leadTime counts from 15 minutes before it opens."""
     at_least: Annotated[int, Field(ge=1, le=MAX_MEMBERS)] | None = None
     """The number of schedules in of that must be active."""
     of: _Members | None = None

@@ -8,7 +8,7 @@ import pytest
 from support.schedule_kinds import MANUAL, body, composite, daily, grant, key_of, mirror, ref, switch
 from unit.cli.timeline.samples import shown, write
 
-pytestmark = pytest.mark.contract("C6.3")
+pytestmark = pytest.mark.contract("C6.3", "C6.4")
 
 MONDAY = datetime.fromisoformat("2026-01-05T00:00:00Z")
 
@@ -18,7 +18,11 @@ def at(time):
 
 
 def market(name="market", **spec):
-    """London, with a session from 08:00 to 16:30 UTC on that Monday."""
+    """London, with a session from 08:00 to 16:30 UTC on that Monday, and no margin before it."""
+    return bare(name, **{"leadTime": "0s", **spec})
+
+
+def bare(name="market", **spec):
     closes = [{"date": f"{MONDAY:%F}", "close": "16:30"}]
     return body("CapitalMarketsSchedule", name, {"exchange": "XLON", "earlyCloses": closes, **spec})
 
@@ -96,7 +100,40 @@ WHOLE_MARGINS = {
     "during a freeze": (together(freeze("10:00", "12:00", activeDuring=True), **MARGINS), "off 09:00 13:00"),
     "a window under not": (closed(DAY, **MARGINS), "on 07:00 19:00"),
 }
-CASES = NOT_IN_FORCE | LIMITED_MARGINS | WHOLE_MARGINS
+EVENING = [{"name": "evening", "active": True, "from": at("19:00"), "until": at("20:00")}]
+LUNCH = {"days": ["mon"], "start": "08:00", "end": "16:00", "breaks": [{"start": "12:00", "end": "13:00"}]}
+DEFAULT_MARGIN = {
+    "no leadTime": (closed(bare()), "on 07:45 16:30"),
+    "a shorter leadTime": (closed(bare(leadTime="5m")), "on 07:55 16:30"),
+    "after a break": (
+        closed(body("CapitalMarketsSchedule", "market", {"sessions": [LUNCH], "breaks": "GiveBack"})),
+        "on 07:45 12:00 12:45 16:00",
+    ),
+    "a session by an override": (closed(bare(overrides=EVENING)), "on 07:45 16:30 18:45 20:00"),
+    "a session by an override of a base": (
+        [bare(), *closed(body(MANUAL, "based", {"base": ref(bare()), "overrides": EVENING}))],
+        "on 07:45 16:30 18:45 20:00",
+    ),
+    "through a mirror": (closed_behind_a_mirror(bare("calendars/market")), "on 07:45 16:30"),
+    "less on the way": ([bare(), *closed(composite("open", all=[bare()], leadTime="10m"))], "on 07:45 16:30"),
+    "more on the way": ([bare(), *closed(composite("open", all=[bare()], leadTime="20m"))], "on 07:40 16:30"),
+    "three negations": (
+        [*above(closed(bare()), "none"), composite("third", none=above(closed(bare()), "none")[-1:])],
+        "on 07:45 16:30",
+    ),
+    "the composite's lag": (closed(bare(), **MARGINS), "on 07:45 16:30"),
+    "an outer composite's lag": (above(closed(bare()), **MARGINS), "on 07:45 16:30"),
+    "not before a window beside it": (
+        [bare(), EARLY, *closed(composite("busy", any=[bare(), EARLY]))],
+        "on 02:00 07:30 07:45 16:30",
+    ),
+    "not before a session that does not count": (
+        [bare(), EARLY, *closed(composite("both", all=[bare(), EARLY]))],
+        "on",
+    ),
+    "not outside of not": (together(bare()), "off 08:00 16:30"),
+}
+CASES = NOT_IN_FORCE | LIMITED_MARGINS | WHOLE_MARGINS | DEFAULT_MARGIN
 
 
 @pytest.mark.parametrize(("objects", "expected"), CASES.values(), ids=CASES)
@@ -165,3 +202,34 @@ async def test_the_close_that_a_failed_market_announced_gets_no_lag(schedules):
         await schedules.edit(market(), exchange="XLOM")
         status = await schedules.status(objects[-1], 60)
         assert status["nextTransitionTime"] == at("08:00")
+
+
+async def test_a_market_that_fails_to_open_does_not_lend_again_after_the_margin(schedules):
+    objects = closed(bare())
+    await schedules.create(*objects)
+    async with schedules.manager():
+        await schedules.sleep_until(7.9)
+        schedules.delays = {"market": 3600}
+        await schedules.sleep_until(8.5)
+        assert (await schedules.status(objects[0]))["active"] is False
+        status = await schedules.status(objects[-1])
+        assert (status["active"], status["lastTransitionTime"]) == (False, at("07:45"))
+
+
+@pytest.mark.costly
+@pytest.mark.parametrize("exchange", ["XNYS", "XLON", "XHKG"])
+def test_every_session_of_a_year_has_the_margin_directly_nested_and_mirrored(tmp_path, exchange):
+    source = body("CapitalMarketsSchedule", "market", {"exchange": exchange, "breaks": "GiveBack"})
+    ours, group = mirror("ours", source), composite("group", any=[source])
+    lenders = [composite(f"not-{key_of(each).name}", none=[each]) for each in (source, ours, group)]
+    file = write(tmp_path / "objects.yaml", source, ours, group, *lenders)
+
+    def changes(schedule):
+        period = "--from", "2026-01-04T00:00:00Z", "--to", "+364d"
+        found = json.loads(shown("-f", str(file), "--name", key_of(schedule).name, *period, "-o", "json"))
+        return [(datetime.fromisoformat(each["at"]), each["active"]) for each in found["transitions"]]
+
+    expected = [(time - timedelta(minutes=15 * opens), not opens) for time, opens in changes(source)]
+    assert len(expected) > 480
+    for lender in lenders:
+        assert changes(lender) == expected
