@@ -47,7 +47,7 @@ class Lab:
         self.manager = stack.enter_context(ManagerProcess(plane, "--require-admission-policy"))
         [deployment] = (body for body in SHIPPED if body["kind"] == "Deployment")
         shipped_flags = deployment["spec"]["template"]["spec"]["containers"][0]["args"][1:]
-        flags = [flag for flag in shipped_flags if flag != "--metrics-secure"]
+        self.flags = flags = [flag for flag in shipped_flags if flag != "--metrics-secure"]
         flags += [f"--message-destinations={secret}", "--owner-domains=example.com", "--contact=Platform team", "-v"]
         self.messenger = stack.enter_context(
             ManagerProcess(plane, *flags, account=ACCOUNT, environment={"no_proxy": "*"})
@@ -157,6 +157,45 @@ def test_they_are_told_although_the_machine_controller_is_killed(lab):
     lab.hand_back_all_but_two()
     lab.manager.kill()
     lab.assert_everybody_is_told_once(within=120)
+
+
+@pytest.mark.long
+@pytest.mark.timeout(1200)
+@pytest.mark.contract("G6.1")
+def test_operators_are_told_by_both_replicas_while_a_dead_webhook_refuses_all_writes(lab):
+    def titles(word):
+        return [each["title"] for each in lab.webhook.payloads if each["title"].endswith(word)]
+
+    environment = {"no_proxy": "*", "POD_NAME": "second"}
+    with ManagerProcess(lab.plane, *lab.flags, account=ACCOUNT, environment=environment):
+        lab.hand_back_all_but_two()
+        everything = {"apiGroups": ["*"], "apiVersions": ["*"], "resources": ["*/*"], "operations": ["*"]}
+        dead = {
+            "name": "policy.example.com",
+            # The mail server has not been started, so its port refuses connections.
+            "clientConfig": {"url": f"https://{lab.mail.address}"},
+            "rules": [everything],
+            "sideEffects": "None",
+            "admissionReviewVersions": ["v1"],
+        }
+        kind = "ValidatingWebhookConfiguration"
+        body = {"apiVersion": "admissionregistration.k8s.io/v1", "kind": kind, "metadata": {"name": "dead"}}
+        lab.plane.api.create({**body, "webhooks": [dead]})
+        eventually(lambda: titles("late"), 240, what="the message", poll=0.5)
+        print(f"\ntold after {lab.seconds_late():.0f} s")  # noqa: T201
+        assert lab.seconds_late() < 180
+        lab.wait_until_late_by(lab.seconds_late() + 20)
+        lab.plane.kubectl("delete", kind, "dead")
+        # The API server takes a moment to forget the webhook.
+        lab.wait_until_late_by(lab.seconds_late() + 5)
+        lab.close_schedule()
+        for number in LATE:
+            lab.rig.named(f"lab-{number:02}").release_machine()
+        eventually(lambda: titles("back"), 300, what="the ending", poll=0.5)
+        lab.wait_until_late_by(lab.seconds_late() + 20)
+    print(*(each["title"] for each in lab.webhook.payloads), sep="\n")  # noqa: T201
+    assert len(titles("late")) <= 2
+    assert len(titles("back")) <= 2
 
 
 @pytest.mark.long

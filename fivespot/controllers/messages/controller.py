@@ -2,14 +2,19 @@
 
 A message is about many objects at once, and mostly becomes due by the clock. So this looks at the whole cache every few
 seconds, where other controllers have a queue of keys.
+
+Holding the Lease takes writes, and an API server that refuses them makes servers late. So while nobody leads, every
+replica stands in and tells the operators. A message that comes twice is the smaller harm.
 """
 
 from __future__ import annotations
 
 import asyncio
+from collections import deque
 from collections.abc import Iterator
 from contextlib import closing
 from dataclasses import dataclass, field
+from enum import Enum, auto
 from typing import Final
 
 import structlog
@@ -21,27 +26,41 @@ from .alert_states import updated
 from .destinations import OWNERS, Destination, Sender, read_destinations, send_in_time
 from .notification_log import NotificationLog, Report
 from .pending import PendingNotification, after_delivery, pending_for_operators, pending_for_owners
+from .renewals import Renewals
 from .retries import Retries
 from .settings import CONTROLLER, MessageSettings
 from .store import Store
+from .unstored import Delivery, merged, unknown_to_leader
 from .watch import FleetWatch
 from .wording import Wording
 
 _LOOK_SECONDS: Final = 5.0
 _PAUSE_AFTER_FAILURE: Final = 0.5
 """A mail server that is down refuses at once, and thousands of mails may be pending."""
+_MAX_UNSTORED: Final = 1024
 
 _log = structlog.get_logger(__name__)
 
 
 def add_messages(manager: Manager, settings: MessageSettings, sender: Sender, *, namespace: str, contact: str) -> None:
-    """Have a manager send messages while it leads.
+    """Have a manager send messages while it leads, or while nobody does.
 
     :param namespace: the namespace of the ConfigMap that stores the notification log.
     """
     wording = Wording(load_zone(settings.message_timezone), contact)
-    messenger = _Messenger(manager.context, settings, sender, wording, Key(namespace, settings.message_state))
-    manager.add_runnable(CONTROLLER, messenger.run, leader_only=True)
+    state = Key(namespace, settings.message_state)
+    messenger = _Messenger(manager.context, Renewals(manager), settings, sender, wording, state)
+    manager.add_runnable(CONTROLLER, messenger.lead, leader_only=True)
+    if manager.settings.election is not None:
+        manager.add_runnable(f"{CONTROLLER} without the lease", messenger.stand_by)
+
+
+class _Role(Enum):
+    LEADER = auto()
+    STAND_IN = auto()
+    """Nobody leads. It tells the operators, and stores nothing."""
+    RELIEVED = auto()
+    """Another replica leads. This one still ends the problems that it has told and could not store."""
 
 
 @dataclass(slots=True)
@@ -58,9 +77,18 @@ class _Receiver:
 
 class _Messenger:
     def __init__(
-        self, context: ManagerContext, settings: MessageSettings, sender: Sender, wording: Wording, state: Key
+        self,
+        context: ManagerContext,
+        renewals: Renewals,
+        settings: MessageSettings,
+        sender: Sender,
+        wording: Wording,
+        state: Key,
     ) -> None:
         self._context = context
+        self._renewals = renewals
+        self._working = asyncio.Lock()
+        self._unstored: deque[Delivery] = deque(maxlen=_MAX_UNSTORED)
         self._clock = context.clock
         self._settings = settings
         self._sender = sender
@@ -82,22 +110,57 @@ class _Messenger:
             leader_only=True,
         )
 
-    async def run(self) -> None:
+    async def lead(self) -> None:
         """Work for one term of leadership."""
-        self._notification_log = await self._store.load()
+        await self._work(_Role.LEADER)
+
+    async def stand_by(self) -> None:
+        """Work whenever this replica has a role without the Lease."""
+        while True:
+            await asyncio.sleep(_LOOK_SECONDS)
+            role = self._role()
+            if role is _Role.STAND_IN:
+                _log.warning("nobody has renewed the lease for a minute, so this replica tells the operators")
+            if role in (_Role.STAND_IN, _Role.RELIEVED):
+                await self._work(role)
+
+    def _role(self) -> _Role | None:
+        if self._renewals.leading:
+            return _Role.LEADER
+        if self._renewals.have_stopped:
+            return _Role.STAND_IN
+        return _Role.RELIEVED if self._unstored and self._renewals.another_has_led else None
+
+    async def _work(self, role: _Role) -> None:
+        """Look and send until the role ends. A leader is cancelled; the others finish the messages under way."""
         sending: dict[str, asyncio.Task[None]] = {}
-        with closing(FleetWatch(self._context.cache, self._settings)) as watch:
-            async with asyncio.TaskGroup() as tasks:
+        async with self._working, asyncio.TaskGroup() as tasks:
+            if self._renewals.another_has_led and role is not _Role.RELIEVED:
+                self._notification_log = merged(await self._store.load(), self._unstored)
+                self._renewals.another_has_led = False
+            with closing(FleetWatch(self._context.cache, self._settings)) as watch:
                 while True:
                     await self._read_secret()
                     # The sleep comes first, so that the first snapshot finds the cache filled.
                     await asyncio.sleep(_LOOK_SECONDS)
+                    stored = await self._store.load() if role is _Role.RELIEVED else None
+                    if role is not _Role.LEADER and self._role() is not role:
+                        return
                     self._look(watch)
+                    if stored is not None:
+                        self._keep_only_own_problems(stored)
                     sending = {name: task for name, task in sending.items() if not task.done()}
                     for name, receiver in self._receivers.items():
-                        if name not in sending and not receiver.unusable:
-                            sending[name] = tasks.create_task(self._send_all(receiver))
-                    await self._save()
+                        may_send = role is _Role.LEADER or (name != OWNERS and watch.works)
+                        if may_send and name not in sending and not receiver.unusable:
+                            sending[name] = tasks.create_task(self._send_all(receiver, role))
+                    await self._save(role)
+
+    def _keep_only_own_problems(self, stored: NotificationLog) -> None:
+        of_operators = (each for each in self._unstored if not each.message.to_owner)
+        self._notification_log = unknown_to_leader(self._notification_log, stored, of_operators)
+        if not self._notification_log.states:
+            self._unstored.clear()
 
     async def _read_secret(self) -> None:
         """Reread the Secret's files, which the kubelet replaces after a change. A new URL is tried without delay."""
@@ -121,10 +184,10 @@ class _Messenger:
         self._watch_error = watch.error
         self._unmailed_servers = sum(bool(each.owners and not each.mailboxes) for each in fleet.servers.values())
 
-    async def _send_all(self, receiver: _Receiver) -> None:
+    async def _send_all(self, receiver: _Receiver, role: _Role) -> None:
         """Send what is due at one destination. Each delivery is stored before the next, so a crash repeats only one."""
         name = receiver.destination.name
-        while self._receivers.get(name) is receiver:
+        while self._receivers.get(name) is receiver and self._role() is role:
             pending = receiver.retries.next_to_send(self._pending_at(name), self._clock.monotonic())
             if pending is None:
                 return
@@ -137,7 +200,8 @@ class _Messenger:
             if outcome.delivered:
                 _log.info("sent a message", destination=name, recipient=pending.recipient, servers=len(pending.states))
                 self._notification_log = after_delivery(self._notification_log, pending, self._clock.now())
-                await self._save()
+                self._unstored.append(Delivery(pending, self._clock.now()))
+                await self._save(role)
             else:
                 await asyncio.sleep(_PAUSE_AFTER_FAILURE)
 
@@ -158,7 +222,9 @@ class _Messenger:
             failures[OWNERS] = "no domain is allowed, so no owner is told; set messages.ownerDomains (--owner-domains)"
         return failures or {"operators": "the Secret is missing or has no key, so nobody is told"}
 
-    async def _save(self) -> None:
+    async def _save(self, role: _Role) -> None:
+        if role is not _Role.LEADER:
+            return
         async with self._saving:
             report = Report(
                 written=self._clock.now(),
@@ -167,4 +233,7 @@ class _Messenger:
                 unreadable=self._watch_error,
                 unmailed_servers=self._unmailed_servers,
             )
-            await self._store.save(self._notification_log, report)
+            included = len(self._unstored)
+            if await self._store.save(self._notification_log, report):
+                for _ in range(included):
+                    self._unstored.popleft()

@@ -47,10 +47,15 @@ class Store:
                 _log.warning("what was sent is unreadable, so problems are told again", configmap=str(self._key))
             return notification_log or NotificationLog()
 
-    async def save(self, notification_log: NotificationLog, report: Report) -> None:
-        """Write the log and the report if either has changed or the stored report is old. Calls must not overlap."""
-        if self._client.clock.monotonic() < self._retry_at or self._is_stored(notification_log, report):
-            return
+    async def save(self, notification_log: NotificationLog, report: Report) -> bool:
+        """Write the log and the report if either has changed or the stored report is old. Calls must not overlap.
+
+        Returns whether they are stored.
+        """
+        if self._is_stored(notification_log, report):
+            return True
+        if self._client.clock.monotonic() < self._retry_at:
+            return False
         labels = {"app.kubernetes.io/name": "fivespot"}
         metadata = {"name": self._key.name, "namespace": self._key.namespace, "labels": labels}
         body = {
@@ -67,8 +72,9 @@ class Store:
         except (FivespotError, TimeoutError) as error:
             self._retry_at = self._client.clock.monotonic() + _WRITE_RETRY_SECONDS
             _log.warning("cannot store what was sent; will retry", configmap=str(self._key), error=str(error))
-        else:
-            self._stored = (notification_log, report)
+            return False
+        self._stored = (notification_log, report)
+        return True
 
     def _is_stored(self, notification_log: NotificationLog, report: Report) -> bool:
         if self._stored is None:

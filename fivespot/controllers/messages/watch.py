@@ -15,7 +15,7 @@ from .settings import MessageSettings
 
 
 class FleetWatch:
-    """A watch on all ScheduledMachines, for one term of leadership."""
+    """A watch on all ScheduledMachines, for as long as a replica has one role."""
 
     def __init__(self, cache: Cache, settings: MessageSettings) -> None:
         self._settings = settings
@@ -39,6 +39,11 @@ class FleetWatch:
         fleet = Fleet(servers, readable, index, unconfirmed_addresses, self._just_deleted)
         self._just_deleted = {}
         return fleet
+
+    @property
+    def works(self) -> bool:
+        """Whether the ScheduledMachines of at least one namespace are current."""
+        return any(each.synced and each.error_since is None for each in self._informer.statuses())
 
     @property
     def error(self) -> str:
