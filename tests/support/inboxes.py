@@ -31,6 +31,8 @@ class Mail(NamedTuple):
 class MailServer:
     """Refuses connections until it is started, and then the addresses that begin with ``unknown``.
 
+    While ``busy`` is set, it defers the addresses that begin with that word.
+
     With ``tls`` it offers STARTTLS, and then accepts every login whose password does not begin with ``wrong``.
     With ``tls_first`` it waits for the handshake before it greets, as on port 465.
     With ``plain_login`` it accepts those logins without TLS.
@@ -44,6 +46,7 @@ class MailServer:
             self._options = {"ssl_context": tls, "authenticator": _log_in, "auth_require_tls": False}
         if plain_login:
             self._options |= {"authenticator": _log_in, "auth_require_tls": False}
+        self.busy = True
         self.mails: list[Mail] = []
         self._controller: Controller | None = None
         # A socket that is bound and does not listen keeps the port from being given to another program.
@@ -71,6 +74,8 @@ class MailServer:
     async def handle_RCPT(self, server, session, envelope, address, options) -> str:
         if address.startswith("unknown"):
             return "550 no such mailbox"
+        if self.busy and address.startswith("busy"):
+            return "450 try again later"
         envelope.rcpt_tos.append(address)
         return "250 OK"
 

@@ -38,13 +38,15 @@ class Received(NamedTuple):
 
 
 class Post:
-    """Runs the controller and receives for it. The URLs ``down``, ``hangs`` and ``typo`` behave as they are named."""
+    """Runs the controller and receives for it. The URLs ``down``, ``hangs``, ``expired`` and ``typo`` are faults."""
 
     def __init__(self, cluster: EmbeddedCluster, secret: Path, stack: AsyncExitStack) -> None:
         self.cluster = cluster
         self.secret = secret
         self.inboxes: dict[str, list[Received]] = {}
         self.refusing: set[str] = set()
+        self.deferring: set[str] = set()
+        self.refused_logins = 0
         self.seconds_to_answer = 0.0
         self._stack = stack
         self._midnight = cluster.clock.now().replace(hour=0, minute=0, second=0, microsecond=0)
@@ -67,12 +69,18 @@ class Post:
         recipient = mailbox or destination.name
         if destination.url == "hangs":
             await asyncio.Event().wait()
+        if destination.url == "expired":
+            self.refused_logins += 1
+            return Outcome(delivered=False, failure="refused the login", of_destination=True)
+        if recipient in self.deferring:
+            return Outcome(delivered=False, failure="deferred", deferred=(recipient,))
         if destination.url == "down" or recipient in self.refusing:
             return Outcome(delivered=False, failure="refused")
         minute = (self.cluster.clock.now() - self._midnight) / timedelta(minutes=1)
         self.inboxes.setdefault(recipient, []).append(Received(minute, message.title, message.body(12_000)))
         await asyncio.sleep(self.seconds_to_answer)
-        return Outcome(delivered=True)
+        deferred = () if mailbox else tuple(self.deferring)
+        return Outcome(delivered=True, failure="deferred" if deferred else "", deferred=deferred)
 
     def counts(self) -> dict[str, int]:
         return {recipient: len(inbox) for recipient, inbox in self.inboxes.items()}

@@ -15,6 +15,7 @@ from collections.abc import Iterator
 from contextlib import closing
 from dataclasses import dataclass, field
 from enum import Enum, auto
+from itertools import chain
 from typing import Final
 
 import structlog
@@ -36,7 +37,7 @@ from .wording import Wording
 
 _LOOK_SECONDS: Final = 5.0
 _PAUSE_AFTER_FAILURE: Final = 0.5
-"""A mail server that is down refuses at once, and thousands of mails may be pending."""
+"""A mail server may refuse each mail at once, and thousands of mails may be pending."""
 _MAX_UNSTORED: Final = 1024
 
 _log = structlog.get_logger(__name__)
@@ -188,22 +189,24 @@ class _Messenger:
         """Send what is due at one destination. Each delivery is stored before the next, so a crash repeats only one."""
         name = receiver.destination.name
         while self._receivers.get(name) is receiver and self._role() is role:
-            pending = receiver.retries.next_to_send(self._pending_at(name), self._clock.monotonic())
+            due = chain(receiver.retries.deferred(self._notification_log), self._pending_at(name))
+            pending = receiver.retries.next_to_send(due, self._clock.monotonic())
             if pending is None:
                 return
-            mailbox = pending.recipient if name == OWNERS else None
+            mailbox = pending.recipient if name == OWNERS else pending.only_to or None
             outcome = await send_in_time(self._sender, receiver.destination, self._wording.message(pending), mailbox)
-            receiver.retries.note(pending.recipient, outcome, self._clock.monotonic())
+            receiver.retries.note(pending, outcome, self._clock.monotonic())
             self._attempts.child(name, "failed" if outcome.failure else "sent").inc()
             if outcome.failure:
-                _log.warning("a message failed", destination=name, recipient=pending.recipient, reason=outcome.failure)
-            if outcome.delivered:
-                _log.info("sent a message", destination=name, recipient=pending.recipient, servers=len(pending.states))
+                _log.warning("a message failed", destination=name, recipient=pending.addressee, reason=outcome.failure)
+            if not outcome.delivered:
+                await asyncio.sleep(_PAUSE_AFTER_FAILURE)
+                continue
+            _log.info("sent a message", destination=name, recipient=pending.addressee, servers=len(pending.states))
+            if not pending.only_to:
                 self._notification_log = after_delivery(self._notification_log, pending, self._clock.now())
                 self._unstored.append(Delivery(pending, self._clock.now()))
                 await self._save(role)
-            else:
-                await asyncio.sleep(_PAUSE_AFTER_FAILURE)
 
     def _pending_at(self, destination: str) -> Iterator[PendingNotification]:
         if destination != OWNERS:

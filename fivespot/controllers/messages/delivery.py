@@ -16,6 +16,7 @@ from fivespot.runtime.clock import DedicatedOffload
 
 from .destinations import Destination, Outcome
 from .services import service_for
+from .smtp import Mail
 from .trust import public_authorities, public_authorities_are_replaced
 from .urls import UnusableUrl
 from .webhooks import Teams
@@ -53,6 +54,10 @@ _FAILURES: Final = {
 """The library gives the cause of a failure only in its log, whose lines can quote the URL and the server's answer. So
 the lines are matched, and nothing of them is passed on but a status code."""
 _PARTLY_DELIVERED: Final = re.compile(r"^Sent |^SMTP recipient \S+ was refused", re.MULTILINE)
+_NO_SESSION: Final = re.compile(
+    r"^No session|^Exception received when sending Office 365|^Failed to send Office 365 \w+ to https://login\.",
+    re.MULTILINE,
+)
 
 
 class AppriseSender:
@@ -108,7 +113,7 @@ class AppriseSender:
 
     def _deliver(self, service: apprise.NotifyBase, message: Message) -> Outcome:
         outcome = self._notify(service, message)
-        if outcome == Outcome(delivered=False, failure=_UNTRUSTED) and public_authorities_are_replaced():
+        if not outcome.delivered and outcome.failure == _UNTRUSTED and public_authorities_are_replaced():
             # The library's own plugins trust one file at a time, and hand this value to requests.
             service.verify_certificate = public_authorities()  # type: ignore[assignment]
             return self._notify(service, message)
@@ -124,7 +129,9 @@ class AppriseSender:
             # The payload has users' text, which must not pass for a cause.
             log = "\n".join(entry.message for entry in result.logs() if "Payload" not in entry.message)
         # One wrong address in a URL must not send the same message to the others with every retry.
-        return Outcome(delivered=_PARTLY_DELIVERED.search(log) is not None, failure=_failure_in(log))
+        delivered = _PARTLY_DELIVERED.search(log) is not None
+        deferred = tuple(sorted(service.deferred)) if isinstance(service, Mail) else ()
+        return Outcome(delivered, _failure_in(log), deferred, not delivered and _NO_SESSION.search(log) is not None)
 
 
 def _body(service: apprise.NotifyBase, message: Message) -> str:

@@ -29,10 +29,16 @@ class Destination:
 
 
 class Outcome(NamedTuple):
-    """The result of sending. A URL with several recipients can have delivered to some, and failed for others."""
+    """The result of sending. A URL with several recipients can have delivered to some, and failed for others.
+
+    :param deferred: the addresses for which a mail server has asked for another try.
+    :param of_destination: the connection or the login has failed, so no other recipient would fare better.
+    """
 
     delivered: bool
     failure: str = ""
+    deferred: tuple[str, ...] = ()
+    of_destination: bool = False
 
 
 class Sender(Protocol):

@@ -56,11 +56,17 @@ class PendingNotification(NamedTuple):
     """The content of one message that is due.
 
     :param sharing: further alert states that share an ending in ``states``, and get no message of their own.
+    :param only_to: one address of an operators' destination, whose other addresses have got the message.
     """
 
     recipient: str
     states: tuple[AlertState, ...]
     sharing: tuple[AlertState, ...] = ()
+    only_to: str = ""
+
+    @property
+    def addressee(self) -> str:
+        return self.only_to or self.recipient
 
     @property
     def to_owner(self) -> bool:

@@ -10,7 +10,7 @@ from apprise.plugins import url_to_dict
 from .destinations import OWNERS, Destination
 from .smtp import Mail
 from .urls import UnusableUrl, for_apprise, receivers_query, refusal_of
-from .webhooks import JsonWebhook, Teams
+from .webhooks import JsonWebhook, Slack, Teams
 
 _SMTP: Final = ("mailto", "mailtos")
 _GRAPH: Final = ("o365", "azure")
@@ -20,6 +20,7 @@ _OURS: Final[dict[str, type[apprise.NotifyBase]]] = {
     **dict.fromkeys(_SMTP, Mail),
     **dict.fromkeys(("json", "jsons"), JsonWebhook),
     **dict.fromkeys(("workflow", "workflows"), Teams),
+    "slack": Slack,
 }
 _UNLISTED_OPTIONS: Final = ("user", "pass", "password", "port")
 """The library reads these from every query, and no service lists them."""

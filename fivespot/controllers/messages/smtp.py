@@ -5,7 +5,7 @@ from __future__ import annotations
 import smtplib
 import ssl
 import warnings
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping, Sequence
 from contextlib import closing, contextmanager, suppress
 from typing import Any, Final
 
@@ -17,13 +17,20 @@ with warnings.catch_warnings(action="ignore", category=DeprecationWarning):
 
 TLS_PORT: Final = 465
 """A server on this port waits for the TLS handshake before it greets (RFC 8314)."""
+_PERMANENT: Final = 500
+"""A reply below this code asks for another try (RFC 5321, 4.2.1)."""
 
 
 class Mail(NotifyEmail):  # type: ignore[no-untyped-call]
-    """``mailto://`` and ``mailtos://``. Like every plugin, it reports results and causes in its log."""
+    """``mailto://`` and ``mailtos://``. Like every plugin, it reports results and causes in its log.
+
+    :ivar deferred: the addresses that the last mail has not reached, and may reach at another try.
+    """
 
     def __init__(self, *, secure_mode: str | None = None, **arguments: Any) -> None:
         super().__init__(secure_mode=secure_mode, **arguments)  # type: ignore[no-untyped-call]
+        self.deferred: set[str] = set()
+        self._reached: set[str] = set()
         # A password goes without TLS only if the URL's option mode says so. One letter of the scheme is easily missed.
         if self.password and not secure_mode and self.secure_mode == SecureMailMode.INSECURE:
             self.secure_mode = SecureMailMode.STARTTLS
@@ -51,7 +58,7 @@ class Mail(NotifyEmail):  # type: ignore[no-untyped-call]
         except OSError as error:
             if self.port == TLS_PORT and self.secure_mode == SecureMailMode.INSECURE:
                 self.logger.warning("No TLS on the port for TLS")
-            self.logger.warning("Connection error: %s", error)
+            self.logger.warning("No session. Connection error: %s", error)
             return False
         return all(results)
 
@@ -92,11 +99,27 @@ class Mail(NotifyEmail):  # type: ignore[no-untyped-call]
         try:
             refused = server.sendmail(str(self.from_addr[1]), mail.to_addrs, mail.body)
         except OSError as error:
+            if isinstance(error, smtplib.SMTPSenderRefused) and not self._reached:
+                raise
             self.logger.warning("Connection error: %s", error)
+            self.deferred |= set(mail.to_addrs) - _refused_for_good(error, mail.to_addrs) - self._reached
             return False
         self.logger.info("Sent a mail")
+        self._reached |= set(mail.to_addrs) - refused.keys()
+        self.deferred = (self.deferred | (refused.keys() - _permanent(refused))) - self._reached
         if refused:
             self.logger.warning("Refused: %s", refused)
             return False
         self.mark_delivered(mail.recipient)
         return True
+
+
+def _refused_for_good(error: OSError, addresses: Sequence[str]) -> set[str]:
+    if isinstance(error, smtplib.SMTPRecipientsRefused):
+        return _permanent(error.recipients)
+    is_permanent = isinstance(error, smtplib.SMTPResponseException) and error.smtp_code >= _PERMANENT
+    return set(addresses) if is_permanent else set()
+
+
+def _permanent(replies: Mapping[str, tuple[int, bytes]]) -> set[str]:
+    return {address for address, (code, _) in replies.items() if code >= _PERMANENT}

@@ -1,4 +1,4 @@
-"""Calls JSON webhooks and Teams over a connection of ours, because apprise accepts no TLS context."""
+"""Adapts the webhooks of apprise. JSON and Teams use a connection of ours, because apprise accepts no TLS context."""
 
 from __future__ import annotations
 
@@ -10,6 +10,7 @@ from typing import Any, Final
 import requests
 from apprise import NotifyBase, NotifyFormat, NotifyType
 from apprise.plugins.custom_json import NotifyJSON
+from apprise.plugins.slack import NotifySlack
 from apprise.plugins.workflows import NotifyWorkflows
 from requests.adapters import HTTPAdapter
 
@@ -57,6 +58,16 @@ class Teams(NotifyWorkflows):
             title, body = _without_needless_escapes(title), _without_needless_escapes(body)
         card = self.gen_payload(body, title, notify_type)  # type: ignore[no-untyped-call]
         return bool(card) and _call(self, "POST", _url(self, "https", path), card, {}, params=query)
+
+
+class Slack(NotifySlack):
+    """``slack://``. Slack takes the text of a notification from an attachment's ``fallback``, which apprise omits."""
+
+    def _send(self, url: str, payload: Any, *arguments: Any, **options: Any) -> Any:
+        for attachment in payload.get("attachments", ()):
+            if title := attachment.get("title"):
+                attachment.setdefault("fallback", title)
+        return super()._send(url, payload, *arguments, **options)  # type: ignore[no-untyped-call]
 
 
 class _Adapter(HTTPAdapter):

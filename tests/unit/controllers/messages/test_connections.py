@@ -77,7 +77,7 @@ async def test_a_private_authority_is_trusted_besides_the_public_ones(authority,
 
 async def test_another_authority_and_another_name_are_refused_and_told_apart(authority):
     for tls, cause in ((serving(trustme.CA()), "not trusted"), (serving(authority, "example.com"), "another name")):
-        for delivered, failure in await outcomes(tls, "mailtos", "jsons", "workflows", "forms"):
+        for delivered, failure, *_ in await outcomes(tls, "mailtos", "jsons", "workflows", "forms"):
             assert not delivered
             assert cause in failure
 
@@ -115,7 +115,10 @@ async def test_the_port_for_tls_is_never_used_without_it_by_mistake(authority, m
 async def test_a_login_that_fails_is_named_as_the_cause(authority, scheme, options, cause):
     with MailServer(serving(authority)) as mail:
         mail.start()
-        delivered, failure = await send(f"{scheme}://robot@example.com:wrong{TOKEN}@{mail.address}{options}")
+        delivered, failure, _, of_destination = await send(
+            f"{scheme}://robot@example.com:wrong{TOKEN}@{mail.address}{options}"
+        )
+        assert of_destination
     assert not delivered
     assert cause in failure
     assert TOKEN not in failure

@@ -10,14 +10,15 @@ import ssl
 import apprise
 import pytest
 import trustme
-from apprise.plugins.slack import NotifySlack
 from click.testing import CliRunner
 
 from fivespot.cli.main import cli
 from fivespot.cli.setup.manager.flags import manager
 from fivespot.controllers.messages.delivery import AppriseSender
 from fivespot.controllers.messages.destinations import Destination, read_destinations
+from fivespot.controllers.messages.services import service_for
 from fivespot.controllers.messages.settings import MessageSettings
+from fivespot.controllers.messages.webhooks import Slack
 from fivespot.manager.options import ManagerOptions
 from fivespot.runtime import ConfigError
 from support.inboxes import MailServer, Webhook
@@ -100,15 +101,16 @@ def assert_only_text(payload):
 
 @pytest.mark.contract("G8")
 async def test_users_text_stays_text_in_a_mail_a_webhook_and_slack(mail, webhook, monkeypatch):
-    monkeypatch.setattr(NotifySlack, "webhook_url", f"http://{webhook.address}")
+    monkeypatch.setattr(Slack, "webhook_url", f"http://{webhook.address}")
     slack = "slack://T1JJ3T3L2/A1BRTD4JD/TIiajkdnlazkcOXrIdevi7FQ"
     AppriseSender()
     # The library may load its plugins anew, and then the test must not reach the real Slack.
-    assert apprise.Apprise.instantiate(slack).webhook_url == f"http://{webhook.address}"
+    assert service_for(Destination("chat", slack), None, apprise.AppriseAsset()).webhook_url.endswith(webhook.address)
     for url in (mail.url, f"json://{webhook.address}", slack, f"{slack}?blocks=yes"):
         assert await send(url, late(text=MARKUP)) == SENT
     assert mail.mails[0].content.get_content_type() == "text/plain"
     assert len(webhook.payloads) == 3
+    assert "gpu-0" in webhook.payloads[1]["attachments"][0]["fallback"]
     for payload in (mail.mails[0].text, *webhook.payloads):
         assert_only_text(payload)
 
@@ -150,7 +152,7 @@ async def test_a_failure_names_its_cause_and_no_credential_reaches_a_log(mail, w
                 f"mailto://127.0.0.1?from={TOKEN}": "does not accept",
                 f"json://{webhook.address}/{TOKEN},json://{webhook.address}": "one URL",
             }.items():
-                delivered, failure = await send(url)
+                delivered, failure, *_ = await send(url)
                 assert not delivered
                 assert cause in failure
                 assert TOKEN not in failure
@@ -162,9 +164,22 @@ async def test_a_failure_names_its_cause_and_no_credential_reaches_a_log(mail, w
 @pytest.mark.contract("G5")
 @pytest.mark.parametrize("more", [",unknown@example.com", "&cc=unknown@example.com"])
 async def test_a_mail_that_reached_some_of_its_recipients_fails_but_is_not_to_be_repeated(mail, more):
-    delivered, failure = await send(f"{mail.url}&to=ops@example.com{more}")
+    delivered, failure, deferred, of_destination = await send(f"{mail.url}&to=ops@example.com{more}")
     assert delivered
     assert "550" in failure
+    assert not deferred
+    assert not of_destination
+
+
+@pytest.mark.contract("G5")
+@pytest.mark.parametrize("more", [",busy@example.com", "&cc=busy@example.com,unknown@example.com"])
+async def test_an_address_that_is_deferred_is_named_and_can_be_mailed_alone(mail, more):
+    destination = Destination("mail", f"{mail.url}&to=ops@example.com{more}")
+    outcome = await AppriseSender().send(destination, late(), None)
+    assert (outcome.delivered, outcome.deferred) == (True, ("busy@example.com",))
+    mail.busy = False
+    assert await AppriseSender().send(destination, late(), "busy@example.com") == SENT
+    assert [each.recipients for each in mail.mails] == [["ops@example.com"], ["busy@example.com"]]
 
 
 @pytest.mark.costly

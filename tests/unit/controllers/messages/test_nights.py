@@ -404,3 +404,33 @@ async def test_a_slow_restore_is_awaited_unless_the_booking_is_near(lab, start, 
     post.book(lend(rig, 1, ANA), ANA, start, 1500)
     await post.until(20)
     assert post.counts() == mails
+
+
+@pytest.mark.contract("G5")
+@pytest.mark.parametrize(("accepted_at", "retried"), [(3, ["late"]), (9, ["back"])])
+async def test_a_deferred_address_alone_is_retried_with_what_is_still_true(lab_near_close, accepted_at, retried):
+    rig, post = lab_near_close
+    server = lend(rig, 1, delete="Never")
+    post.deferring = {"oncall@example.org"}
+    for minute in range(12):
+        await post.until(CLOSE + minute)
+        if minute == accepted_at:
+            post.deferring = set()
+        if minute == 5:
+            let_go(server)
+    assert [title.split()[-1] for title in post.titles("chat")] == ["late", "back"]
+    assert [title.split()[-1] for title in post.titles("oncall@example.org")] == retried
+
+
+@pytest.mark.contract("G5")
+async def test_a_refused_login_is_not_tried_for_each_owner(lab_near_close):
+    rig, post = lab_near_close
+    owners = [f"user{number}@example.com" for number in range(5)]
+    for number, owner in enumerate(owners):
+        lend(rig, number, owner, delete="Never")
+    (post.secret / "owners").write_text("expired")
+    await post.until(CLOSE + 2)
+    assert 0 < post.refused_logins <= 120 / 15
+    (post.secret / "owners").write_text("works")
+    await post.until(CLOSE + 3)
+    assert [len(post.titles(owner)) for owner in owners] == [1] * 5
