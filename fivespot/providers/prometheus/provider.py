@@ -36,7 +36,11 @@ _CONFIRMATION: Final = timedelta(minutes=1)
 """The shortest time between two writes that only confirm a pending change."""
 _RESTART: Final = timedelta(minutes=1)
 """The delay of a reading that does not interrupt ``for``: enough for a slow query or a change of leader."""
-_EMPTY: Final = Failure(QUERY_NO_DATA, "the result is empty; set spec.onEmpty if that is expected")
+_EMPTY: Final = Failure(
+    QUERY_NO_DATA,
+    "the result is empty; check that its metrics are scraped. If they are missing while there is no work, append "
+    '"or 0 * sum(METRIC)" with a metric that their exporter always has',
+)
 
 
 class Thresholds(NamedTuple):

@@ -24,7 +24,8 @@ LARGEST_RESPONSE: Final = 65_536
 
 _LOOKBACK: Final = 300
 _QUOTED_BYTES: Final = 200
-_HINT: Final = "PromQL info: "
+_HINT: Final = re.compile(r"(?:^|: )PromQL info: (.*)", re.DOTALL)
+"""Thanos puts the name of a remote engine before the hints that it passes on."""
 _AGE_LABEL: Final = "fivespot_sample_age"
 _AGGREGATE: Final = "aggregate them in spec.query, for example with sum() or max()"
 _STRING: Final = r"""(?:"(?:[^"\\]|\\.)*+"|'(?:[^'\\]|\\.)*+'|`[^`]*+`)"""
@@ -138,7 +139,7 @@ def _incomplete(response: _Response) -> Failure | None:
         # A cluster of VictoriaMetrics says so without a warning.
         return Failure(QUERY_FAILED, "the result is incomplete: a storage node of the endpoint did not answer")
     # Prometheus 2 has its hints among the warnings; 3 has a field for them.
-    warnings = [each for each in response.warnings or () if not each.startswith(_HINT)]
+    warnings = [each for each in response.warnings or () if not _HINT.search(each)]
     if warnings:
         return Failure(QUERY_FAILED, f"the result may be incomplete: {clean(min(warnings), _QUOTED_BYTES)}")
     return None
@@ -147,7 +148,7 @@ def _incomplete(response: _Response) -> Failure | None:
 def _hint(response: _Response) -> str:
     """Return a hint that is stable across responses: hints come in any order, and their details may hold times."""
     notes = [*(response.warnings or ()), *(response.infos or ())]
-    first = min((each.removeprefix(_HINT) for each in notes if each.startswith(_HINT)), default="")
+    first = min((found[1] for each in notes if (found := _HINT.search(each))), default="")
     return clean(re.split(r'[:("]', first, maxsplit=1)[0].strip(), _QUOTED_BYTES)
 
 

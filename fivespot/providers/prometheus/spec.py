@@ -54,7 +54,7 @@ class PrometheusScheduleSpec(ApiModel):
     """Age beyond which a sample is stale, at least 5s. By default Prometheus' own lookback applies, usually 5m."""
     on_empty: Literal["Hold", "Inactive", "Active"] = "Hold"
     """The meaning of an empty result. Hold: Ready is False and machines stay as they are. Inactive, Active: as a value
-    beyond that threshold."""
+    beyond that threshold, also while the result is empty because an exporter or a store is down."""
 
 
 class PendingChange(ApiModel):

@@ -91,8 +91,9 @@ async def test_a_bad_response_is_a_short_failure_that_reveals_nothing(response: 
 
 @pytest.mark.parametrize("field", ["warnings", "infos"])
 @pytest.mark.parametrize("order", [1, -1])
-async def test_a_hint_comes_with_the_value_in_words_that_do_not_change(field: str, order: int) -> None:
-    found = await ask(vector(FRESH, isPartial=False, **{field: [HINT, "PromQL info: other"][::order]}))
+@pytest.mark.parametrize("prefix", ["", "remote query warning (store-1:10901): "])
+async def test_a_hint_comes_with_the_value_in_words_that_do_not_change(field: str, order: int, prefix: str) -> None:
+    found = await ask(vector(FRESH, isPartial=False, **{field: [prefix + HINT, "PromQL info: other"][::order]}))
     assert isinstance(found, Sample)
     assert (found.value, found.hint) == (3, "metric might not be a counter")
 
