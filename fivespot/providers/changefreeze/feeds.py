@@ -4,7 +4,8 @@ from __future__ import annotations
 
 import re
 from base64 import b64decode
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from itertools import chain
 from typing import Any, Final, NamedTuple
 
 from fivespot.api.encodings import decode_export
@@ -73,9 +74,11 @@ def feed_texts(spec: ChangeFreezeScheduleSpec, context: Context, namespaces: Seq
 
 
 def select_events(
-    texts: Mapping[str, str], zone: Zone, wanted: EventFilter | None, since: int, work: Work
+    texts: Mapping[str, str], zone: Zone, wanted: EventFilter | None, since: int, work: Work, *, active_during: bool
 ) -> Steps[SelectedEvents]:
     """Parse feeds, and return the events that pass ``wanted`` (``spec.filter``) and may end after ``since``.
+
+    An event that seems cancelled is left out if it would make the schedule active. Otherwise it counts, with a warning.
 
     :raises NoVerdict: a feed cannot be read.
     """
@@ -95,24 +98,35 @@ def select_events(
             warnings.append(f"{origin}: has no events; check that it is still being updated")
         selected: list[list[CalendarEvent]] = []
         for calendar in (feed.events, *feed.openings):
+            activates = active_during != bool(selected)
             selected.append([])
             for event in calendar:
                 end, passes = event.end, wanted is None or _passes_filter(event, wanted)
                 any_event = True
                 if passes:
                     last = max(last, end)
-                if passes and end > since - DAY:  # a clock change may move the end
+                # A clock change may move the end.
+                if passes and end > since - DAY and not (activates and event.seems_cancelled):
                     selected[-1].append(event)
                     series += event.series is not None
                 if work.pause_due(2 + (len(event.summary) + len(event.freezes)) // 32):
                     yield
         if series > MAX_SERIES:
             raise unreadable(f"{origin}: the feeds have more than {MAX_SERIES} recurring events; set spec.filter")
+        warnings += [f"{origin}: {warning}" for warning in _cancellation_warning(chain(*selected))]
         events += selected[0]
         openings += selected[1:]
     if any_event and last == -FAR:
         warnings.append("spec.filter selects none of the events")
     return SelectedEvents(events, openings, tuple(warnings), FAR if last == -FAR else last)
+
+
+def _cancellation_warning(events: Iterable[CalendarEvent]) -> Iterator[str]:
+    if (event := next((each for each in events if each.seems_cancelled), None)) is not None:
+        yield (
+            f'"{event.name}" seems cancelled, but counts because its STATUS does not say so; remove it from the '
+            f'calendar, or add "{event.name.partition(":")[0]}:" to spec.filter.excludeSummaries'
+        )
 
 
 def _check_size(texts: Mapping[str, str]) -> None:

@@ -87,7 +87,9 @@ class FreezeCalendar:
         digests = {origin: hashlib.sha256(text.encode()).digest() for origin, text in texts.items()}
         if self._cached_freezes is None or digests != self._digests or not self._cached_freezes.serves(at):
             work, since = Work(), at - self._margins.lag
-            feed = yield from select_events(texts, self.bounds.zone, self.spec.filter, since, work)
+            feed = yield from select_events(
+                texts, self.bounds.zone, self.spec.filter, since, work, active_during=self.spec.active_during
+            )
             freezes = [*self._spec_freezes, *(each for event in feed.events for each in event.freezes)]
             sources = [event.series.source(event.name, since, work) for event in feed.events if event.series]
             sources += [closed_source(openings, since, work) for openings in feed.openings]

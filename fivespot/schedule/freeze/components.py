@@ -64,7 +64,7 @@ class Property(NamedTuple):
     line: int
     name: str
     value: str
-    tzid: str = ""
+    tzid: str | None = None
     range: str = ""
 
     def error(self, problem: str) -> FeedError:
@@ -243,7 +243,7 @@ def _property(number: int, name: str, line: str) -> Property:
         _, parameters, value = Contentline(line).raw_parts()
     except ValueError:
         raise _error(number, f"{name}: expected parameters such as {name};TZID=Europe/Berlin:VALUE") from None
-    tzid = parameters.get("TZID", "")
+    tzid = parameters.get("TZID")
     if isinstance(tzid, list):  # an unquoted name with commas
         tzid = ",".join(tzid)
     return Property(number, name, value.strip(), tzid, str(parameters.get("RANGE", "")))

@@ -131,6 +131,11 @@ class CalendarEvent(NamedTuple):
     series: Series | None
 
     @property
+    def seems_cancelled(self) -> bool:
+        """Whether its summary says so. Exchange publishes a cancelled meeting as confirmed until it is removed."""
+        return self.summary.startswith(("canceled:", "cancelled:"))
+
+    @property
     def end(self) -> int:
         """An instant after which no occurrence goes on: that of the last one, or a little later."""
         ends = [each.end for each in self.freezes]

@@ -331,7 +331,8 @@ class _Reader:
         first = event.require("DTSTART")
         if not any(length):
             self.warnings.append(f"line {event.line}: the event has no length and freezes nothing; add DTEND")
-        if start.is_date or not (first.tzid or first.value.upper().endswith("Z")):
+        is_floating = start.zone is self._zone and not (first.tzid or first.value.upper().endswith("Z"))
+        if start.is_date or is_floating:
             if other and other.value != self._zone.name and not self._warned_of_zone:
                 self._warned_of_zone = True
                 self.warnings.append(

@@ -53,7 +53,8 @@ class Timezones:
 
     def zone(self, source: Property, floating: Zone) -> Steps[Zone]:
         """Return the zone of a property, or ``floating`` if it has no TZID. Raises :class:`FeedError`."""
-        if not source.tzid:
+        # Exchange gives some zones an empty name.
+        if source.tzid is None or not (source.tzid or "" in self._definitions):
             return floating
         if source.tzid not in self._zones:
             # In concatenated invitations every calendar repeats the same definition.
@@ -62,13 +63,15 @@ class Timezones:
             if key not in self._zone_cache:
                 if len(self._zone_cache) >= _MAX_ZONES:
                     raise source.error(f"a feed may use at most {_MAX_ZONES} time zones")
-                self._zone_cache[key] = yield from self._load(source)
+                self._zone_cache[key] = yield from self._load(source, source.tzid)
                 self._work.spent += SLICE
             self._zones[source.tzid] = self._zone_cache[key]
         return self._zones[source.tzid]
 
     def contradiction(self, source: Property, start: Time, *, recurs: bool) -> str:
         """Return a warning, once per zone, if its VTIMEZONE would put an event at another instant than its name."""
+        if not source.tzid:
+            return ""
         defined = self._ignored_vtimezones.get(source.tzid)
         instants = [start.instant + days * DAY for days in ((0, 91, 182, 273) if recurs else (0,))]
         if defined is None or all(defined.era(at).offset == start.zone.era(at).offset for at in instants):
@@ -77,9 +80,9 @@ class Timezones:
         line = self._definitions[source.tzid].line
         return f"line {line}: VTIMEZONE contradicts the IANA rules of {start.zone.name}, which are used instead"
 
-    def _load(self, source: Property) -> Steps[Zone]:
+    def _load(self, source: Property, tzid: str) -> Steps[Zone]:
         """Resolve a TZID by its IANA or Windows name, else by its VTIMEZONE, else as a Windows display name."""
-        name, definition = _iana_name(source.tzid), self._definitions.get(source.tzid)
+        name, definition = _iana_name(tzid), self._definitions.get(tzid)
         if definition is not None:
             try:
                 defined = yield from self._parse_vtimezone(definition)
@@ -89,18 +92,18 @@ class Timezones:
             else:
                 if name is None or name in _ABBREVIATIONS:
                     return defined
-                self._ignored_vtimezones[source.tzid] = defined
-        name = name or _zone_of_display_name(source.tzid)
+                self._ignored_vtimezones[tzid] = defined
+        name = name or _zone_of_display_name(tzid)
         if name is None:
-            nearest = zone_hint(source.tzid).nearest
+            nearest = zone_hint(tzid).nearest
             raise source.error(
-                f'TZID "{printable(source.tzid)}" is not an IANA or Windows time zone, and no VTIMEZONE defines it'
+                f'TZID "{printable(tzid)}" is not an IANA or Windows time zone, and no VTIMEZONE defines it'
                 + (f'; did you mean "{nearest}"?' if nearest else "")
             )
         return load_zone(name)
 
     def _parse_vtimezone(self, definition: Component) -> Steps[Zone]:
-        tzid = definition.require("TZID")
+        tzid = definition.get("TZID") or Property(definition.line, "TZID", "")
         changes: dict[int, tuple[int, int]] = {}
 
         def add(instants: list[int], offsets: tuple[int, int]) -> Steps[None]:

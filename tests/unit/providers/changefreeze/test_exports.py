@@ -305,3 +305,28 @@ def test_exports_in_two_encodings_do_not_lose_the_freezes_of_one():
 def test_a_character_that_ends_like_a_backslash_does_not_hide_the_next_category():
     saved = labelled("CATEGORIES:予定表,freeze").encode("cp932")
     assert "is not UTF-8" in refusal(stored(saved, categories=["freeze"]))
+
+
+CANCELLED = feed(event("SUMMARY:Canceled: Release", "STATUS:CONFIRMED", *EVENING))
+
+
+def test_a_meeting_that_exchange_has_cancelled_counts_as_a_freeze_with_a_warning():
+    assert frozen(CANCELLED) == "02-01T18:00/02-01T22:00"
+    [warning] = decided(CANCELLED).conditions
+    assert "excludeSummaries" in warning.message
+    assert frozen(CANCELLED, filter={"excludeSummaries": ["Canceled:"]}) == ""
+
+
+def test_a_meeting_that_exchange_has_cancelled_lends_nothing():
+    assert frozen(CANCELLED, activeDuring=True) == frozen(feed(), activeDuring=True) != frozen(CLEAN, activeDuring=True)
+
+
+@pytest.mark.parametrize(
+    ("defined", "expected"), [(True, "02-01T15:00/02-01T19:00"), (False, "02-01T18:00/02-01T22:00")]
+)
+def test_an_empty_tzid_means_the_zone_without_a_name_if_there_is_one(defined, expected):
+    rule = ("BEGIN:STANDARD", "DTSTART:16010101T000000", "TZOFFSETFROM:+0300", "TZOFFSETTO:+0300", "END:STANDARD")
+    zone = ("BEGIN:VTIMEZONE", "TZID:", *rule, "END:VTIMEZONE") if defined else ()
+    named = event("DTSTART;TZID=:20270201T180000", "DTEND;TZID=:20270201T220000")
+    floating = event("DTSTART:20270202T180000", "DTEND:20270202T220000")
+    assert frozen(feed(*zone, named, floating)).split() == [expected, "02-02T18:00/02-02T22:00"]
