@@ -69,6 +69,11 @@ def advice_on(schedule: WeeklySchedule) -> list[str]:
 def _holiday_advice(schedule: WeeklySchedule, holidays: PublicHolidays) -> Iterator[str]:
     """Yield the advice on holidays that change nothing, that cost a night, or whose dates end soon."""
     pattern, count_as = Pattern(schedule), DAYS[holidays.count_as]
+    if codes := holidays.missing_subdivisions:
+        yield (
+            f"holidays of {holidays.country} alone lacks days that each part of the country has; "
+            f"set holidays.subdivision to one of {', '.join(codes)}"
+        )
     yield from weekend_advice(pattern, holidays)
     if pattern.days_are_alike and not pattern.recurs:
         yield f"holidays has no effect: a holiday has the hours of {count_as}, which are those of every day"

@@ -24,6 +24,8 @@ if TYPE_CHECKING:
 SUNDAY: Final = 6
 _MAX_NAMED: Final = 30
 """Subdivisions that an error lists with their names; of more it lists the codes alone."""
+_NEED_SUBDIVISION: Final = frozenset({"AU", "CA", "CH", "ES", "GB", "MY"})
+"""Countries in which every part has major holidays that the national list lacks, such as Easter Monday in England."""
 
 
 @dataclass(frozen=True)
@@ -70,9 +72,15 @@ class PublicHolidays:
         return max((_new_year(self.years.stop), *self.extra_days[-1:]))
 
     @property
+    def missing_subdivisions(self) -> tuple[str, ...]:
+        """The codes to choose from, if the holidays of the country alone are those of no place."""
+        needs_one = self.subdivision is None and self.country in _NEED_SUBDIVISION
+        return tuple(_calendar(self.country, None, ()).subdivisions) if needs_one else ()
+
+    @property
     def weekend(self) -> list[int]:
         """The weekdays of the place's weekend, in order. Of a place that has moved its weekend, the latest."""
-        calendar = _calendar(self.country, self.subdivision, ())
+        calendar = _calendar(self.country, self.subdivision, (self.years[-1],))
         last_week = [date(self.years[-1], 12, day) for day in range(25, 32)]
         return sorted(day.weekday() for day in last_week if calendar.is_weekend(day))
 

@@ -243,3 +243,16 @@ def test_a_gap_after_midnight_is_judged_alike_on_every_day_of_the_week(first: in
     for night in (daily, {"from": f"{day} 22:00", "until": f"{following} {end}"}):
         advice = prepared("TimeBasedSpotSchedule", week(night, morning)).advice
         assert [f"{following} {end}" in each for each in advice] == [True] * advised
+
+
+@pytest.mark.parametrize(("country", "part"), [("GB", "ENG"), ("CH", "ZH"), ("CA", "ON"), ("AU", "NSW"), ("ES", "MD")])
+def test_a_country_whose_national_holidays_fit_no_place_needs_a_subdivision(country: str, part: str) -> None:
+    [advice] = prepared("TimeBasedSpotSchedule", week(DAY, holidays={"country": country})).advice
+    assert "holidays.subdivision" in advice
+    assert part in advice
+    assert not prepared("TimeBasedSpotSchedule", week(DAY, holidays={"country": country, "subdivision": part})).advice
+
+
+@pytest.mark.filterwarnings("error")
+def test_the_holidays_of_india_raise_no_warning_of_python() -> None:
+    assert not prepared("TimeBasedSpotSchedule", week(DAY, holidays={"country": "IN"})).advice
