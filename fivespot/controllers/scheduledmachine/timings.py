@@ -33,7 +33,7 @@ class Timings:
     outage_limit: float = 45.0  # B8.5: a watch that is broken for longer is reported, within another clock_check
     start_limit: float = 15.0  # B8.5: how long the manager's start waits for CRDs and lists
     conflict_limit: float = 15.0  # B8.5: a conflict that lasts longer is reported
-    refusal_base: float = 30.0  # B1.7: the first back-off after the API server has refused a request
+    refusal_base: float = 30.0  # B1.7: the first back-off after a refused request, and the longest for a deletion
     refusal_cap: float = 300.0  # B1.7: the longest such back-off
     refusal_jitter: float = 0.2  # B1.7: its jitter, as a fraction
     reference_grace: float = 300.0  # B1.22: the least grace period if a new spec.schedule has never resolved

@@ -43,15 +43,20 @@ def note_refusal(
 ) -> Refusal:
     """Remember a refusal and when the next try is due.
 
-    The wait grows with each refusal of one cause, whatever the message is: it may contain a counter or a request id. A
-    message that differs in such words alone is replaced by the first one.
+    Except for a deletion, the wait grows with each refusal of one cause, whatever the message is: it may contain a
+    counter or a request id. A message that differs in such words alone is replaced by the first one.
     """
     attempt, message, cause = 1, refused.message, refused.cause or refused.message
     if record.refusal is not None and (before := record.refusal[0]).cause == cause:
         attempt = before.attempt + 1
         if _VARYING.sub("#", before.message) == _VARYING.sub("#", message):
             message = before.message
-    seconds = timings.refusal_delay(attempt) * (1 + rng.uniform(-timings.refusal_jitter, timings.refusal_jitter))
+    jitter = rng.uniform(-timings.refusal_jitter, timings.refusal_jitter)
+    if refused.request is not None and refused.request.verb == "delete":
+        # An owner may be waiting for the server, and nothing tells when the refusal has ended.
+        seconds = timings.refusal_base * (1 - abs(jitter))
+    else:
+        seconds = timings.refusal_delay(attempt) * (1 + jitter)
     due = monotonic + seconds
     refusal = Refusal(print_, attempt, due, refused.reason, message, refused.stalled, optional, cause, refused.request)
     record.refusal = (refusal, want)
