@@ -190,7 +190,7 @@ def test_operators_are_told_by_both_replicas_while_a_dead_webhook_refuses_all_wr
         lab.wait_until_late_by(lab.seconds_late() + 5)
         lab.close_schedule()
         for number in LATE:
-            lab.rig.named(f"lab-{number:02}").release_machine()
+            lab.rig.named(f"lab-{number:02}").let_machine_go()
         eventually(lambda: titles("back"), 300, what="the ending", poll=0.5)
         lab.wait_until_late_by(lab.seconds_late() + 20)
     print(*(each["title"] for each in lab.webhook.payloads), sep="\n")  # noqa: T201

@@ -222,7 +222,7 @@ class LifeDay:
 
     def _list(self, side, server):
         name = f"host-{next(self._names)}"
-        self._hosts[side][name] = server, host(name, server, self._random)
+        self._hosts[side][name] = server, host(name, server, self._random, self.plan.servers)
         return name
 
     def _entries(self, side):
@@ -269,7 +269,7 @@ class LifeDay:
             self._in_force.update(("swapped", name) for name in self.notes.present())
             self._note("swap addresses", " ".join(name for _, name in pair))
             for (hosts, name), server in zip(pair, reversed(servers), strict=True):
-                hosts[name] = server, host(name, server, self._random)
+                hosts[name] = server, host(name, server, self._random, self.plan.servers)
                 self._in_force.add(("swapped", name))
             await self._write_lists()
 

@@ -66,8 +66,11 @@ def set_of(terms, name, hosts):
     return manifest(SETS, name, {"template": {"spec": as_written(spec, author)}, "hosts": hosts})
 
 
-def host(name, server, random):
-    """Return an entry for a server, in one of the ways in which it can be spelt."""
+def host(name, server, random, others=()):
+    """Return an entry for a server, in one of the ways in which it can be spelt.
+
+    :param others: the servers of the day, of which one may be behind the same address.
+    """
     entry = {"name": name}
     if server.address:
         entry["infrastructure"] = {"address": random.choice((str.lower, str.upper))(server.address)}
@@ -75,6 +78,7 @@ def host(name, server, random):
             entry["infrastructure"]["port"] = server.port
     if server.host_id and (not server.address or random.random() < 0.8):
         entry["hostID"] = server.host_id
-        # Some plans have two servers behind one address.
-        entry["labels"] = {names.LABEL_SHARED_ADDRESS: "true"}
+        endpoint = server.address, server.port
+        if server.address and any(each != server and (each.address, each.port) == endpoint for each in others):
+            entry["labels"] = {names.LABEL_SHARED_ADDRESS: "true"}
     return entry

@@ -79,15 +79,20 @@ def test_a_verdict_is_counted_by_what_it_says(shown: Shown, resolution: object, 
     }
 
 
-def test_a_schedule_without_a_verdict_is_counted_by_its_reason_and_shown_until_it_has_one(shown: Shown) -> None:
-    lost, found = snapshot(LOST), snapshot(UP)
-    unresolved = f'scheduled_machines_unresolved{{{KIND},reason="ProviderNotFound"}}'
+@pytest.mark.parametrize(
+    "reason", ["ProviderCRDNotInstalled", "ProviderNotFound", "StatusActiveMissing", "ProviderNotReady"]
+)
+def test_a_schedule_without_a_verdict_is_counted_by_its_reason_and_shown_until_it_has_one(
+    shown: Shown, reason: str
+) -> None:
+    lost, found = snapshot(Unresolved(reason, "no verdict")), snapshot(UP)
+    unresolved = f'scheduled_machines_unresolved{{{KIND},reason="{reason}"}}'
     for _ in range(2):
         shown.metrics.evaluated(shown.record, lost, decide(lost))
     assert shown.moved() == {
         'schedule_evaluations_total{result="active"}': 2,  # held
         f'spot_schedule_resolutions_total{{{KIND},result="unresolved"}}': 2,
-        f'spot_schedule_resolution_errors_total{{{KIND},reason="ProviderNotFound"}}': 2,
+        f'spot_schedule_resolution_errors_total{{{KIND},reason="{reason}"}}': 2,
         unresolved: 1,
     }
     shown.metrics.evaluated(shown.record, found, decide(found))
