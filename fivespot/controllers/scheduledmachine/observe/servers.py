@@ -2,6 +2,9 @@
 
 These are its *siblings*. A sibling keeps a ScheduledMachine down by using the server, by its kill switch, by a reclaim
 (an order to take the server back), or by a take-back that the owner has made on the server itself.
+
+Thousands of hosts may have one address, behind a gateway or by a mistake. So the index also lists the few that matter
+to the others there, and an ordinary run or change does not visit the rest.
 """
 
 from __future__ import annotations
@@ -13,7 +16,7 @@ from typing import Final
 import msgspec
 
 from fivespot.api import names
-from fivespot.contract.reclaim import deciding
+from fivespot.contract.reclaim import deciding, may_have_reclaims
 from fivespot.lending.controls import Want
 from fivespot.lending.former_names import is_leaving, unexpired_reclaims
 from fivespot.lending.inputs import Switches
@@ -27,6 +30,10 @@ from .siblings import NO_SIBLINGS, Siblings, TakenBack
 from .stored_status import stored_status_of
 
 _INDEX: Final = "server"
+_CLAIMS: Final = "claims "
+_SHARES: Final = "shares "
+_UNMARKED: Final = "unmarked "
+"""Prefixes of index values: it may block its server, its address is shared on purpose, a child names no server."""
 _STOPPED_ON: Final = b'"stoppedOn"'
 _FORMER_NAMES: Final = b'"formerNames"'
 """Both are searched for in the bytes, so that the status writes of an ordinary shutdown or start are not decoded."""
@@ -130,17 +137,18 @@ class ServerUsers:
         return None if obj is None else _binding(obj)
 
     def find(self, own_key: Key, server: Server, role: Role) -> Iterator[ServerBinding]:
-        keys = _search(self._scheduled_machines, own_key, server, role)
-        return map(
-            _binding, self._owners(keys | self._keys_with_children_on(own_key, server) if role is Role.ON else keys)
-        )
+        """Of the siblings whose spec names the server, return only those that may block it or are leaving."""
+        if role is Role.ON:
+            keys = self._claimants(own_key, server) | self._keys_with_children_on(own_key, server)
+        else:
+            keys = _search(self._scheduled_machines, own_key, server, role)
+        return map(_binding, self._owners(keys))
 
     def with_dependents(self, found: Siblings, obj: Object, now: datetime) -> Siblings:
         """Add the undeleted siblings that only the reclaims or the kill switch of ``obj`` keep off the server."""
         servers = self._servers(obj, now)
         keys = {other for server in servers for other in self._sibling_keys(obj.key, server)}
-        at_address = {other for server in with_addresses(servers) for other in self._sibling_keys(obj.key, server)}
-        keys |= {other.key for other in self._owners(at_address) if not acknowledges_shared_address(other.head.labels)}
+        keys |= {other for server in servers for other in self._owning_address(obj.key, server)}
         keys |= self._successors(obj.key)
         undeleted = [other.head for other in self._owners(keys) if not other.head.deleting]
         # A reclaim that is written in Git comes along with a rename, so the new object does not depend on the old one.
@@ -155,9 +163,7 @@ class ServerUsers:
         """B15.8: describe a ScheduledMachine with this address and port and another ``hostID``; else return ""."""
         if not named.host_id or not named.endpoint or is_leaving(head):
             return ""
-        keys = _search(self._scheduled_machines, Key(head.namespace, head.name), Server(endpoint=named.endpoint))
-        rival = next((other for other in self._owners(keys) if _is_rival(other, named)), None)
-        if rival is None:
+        if (rival := self._first_rival(head.namespace, named)) is None:
             return ""
         return (
             f"{names.KIND} {rival.key.name} has the same address and port, and another hostID: correct the address or "
@@ -198,15 +204,45 @@ class ServerUsers:
     def _scheduled_machine_changed(self, change: Change) -> None:
         old, key = change.old, change.key
         if old is not None and (_KEPT_BY_OWNER in old.raw) != (_KEPT_BY_OWNER in change.object.raw):
-            self._enqueue_siblings(change.key, filter(None, (server_named(old), _binding(old).server_at_reclaim)))
+            stopped_on = filter(None, (server_named(old), _binding(old).server_at_reclaim))
+            self._enqueue_siblings(key, stopped_on, of_controls=True)
         if change.initial or (change.same_generation and old and old.head.annotations == change.head.annotations):
             return
         versions = [obj for obj in (old, change.object) if obj is not None]
         servers = {server for obj in versions for server in self._servers(obj)}
-        self._enqueue_siblings(key, servers)
+        if self._concerns_only_claimants(change, servers):
+            for other in self._owners({each for at in with_addresses(servers) for each in self._claimants(key, at)}):
+                self._enqueue(other.key, 0.0)
+        else:
+            self._enqueue_siblings(key, servers, of_controls=any(map(_may_claim, versions)))
         related = self._successors(key) | {Key(key.namespace, name) for name in _former_names(change.object)}
         for other in self._owners(related):
             self._enqueue(other.key, 0.0)
+
+    def _concerns_only_claimants(self, change: Change, servers: set[Server]) -> bool:
+        """Whether a ScheduledMachine came or was edited without blocking, using or contesting anybody's server."""
+        obj, old = change.object, change.old
+        if change.type is ChangeType.DELETED or len(servers) != 1 or _may_claim(obj):
+            return False
+        if old is not None:
+            return not _may_claim(old) and server_named(old) == server_named(obj)
+        return not self._objects(obj.key) and not self._is_named_as_rival(obj.key, next(iter(servers)))
+
+    def _is_named_as_rival(self, key: Key, server: Server) -> bool:
+        """Whether it is one of the two ScheduledMachines that :meth:`same_address` names at its address."""
+        if not (server.host_id and server.endpoint) or self._all_share(key.namespace, server):
+            return False
+        first = self._first_rival(key.namespace, server)
+        theirs = None if first is None else server_named(first)
+        second = None if theirs is None else self._first_rival(key.namespace, theirs)
+        return second is None or key <= second.key
+
+    def _first_rival(self, namespace: str, server: Server) -> Object | None:
+        """Return the first ScheduledMachine by name that has a server's address and another ``hostID``."""
+        keys = self._scheduled_machines.keys_by_index(_INDEX, f"{namespace}/{server.address_key}")
+        # Nearly always the first is one, which spares sorting them.
+        candidates = (other for some in ([min(keys)] if keys else [], keys) for other in self._owners(some))
+        return next((other for other in candidates if _is_rival(other, server)), None)
 
     def _servers(self, obj: Object, now: datetime | None = None) -> set[Server]:
         """Return the servers that a ScheduledMachine's reclaims cover. Without ``now``, expired ones count too."""
@@ -229,19 +265,48 @@ class ServerUsers:
     def _sibling_keys(self, key: Key, server: Server) -> set[Key]:
         return _search(self._scheduled_machines, key, server) | self._keys_with_children_on(key, server)
 
-    def _enqueue_siblings(self, key: Key, servers: Iterable[Server]) -> None:
-        for server in with_addresses(servers):
-            for other in self._sibling_keys(key, server):
-                if self._scheduled_machines.get(other) is not None:
-                    self._enqueue(other, 0.0)
+    def _claimants(self, key: Key, server: Server) -> set[Key]:
+        """Return the siblings for which :func:`_may_claim` holds."""
+        values = (_CLAIMS + value for value in Role.ON.searches(key.namespace, server))
+        return {other for value in values for other in self._scheduled_machines.keys_by_index(_INDEX, value)} - {key}
+
+    def _all_share(self, namespace: str, server: Server) -> bool:
+        """Whether there are ScheduledMachines with an id at a server's address, and all say that it is shared."""
+        value, count = f"{namespace}/{server.address_key}", self._scheduled_machines.count_by_index
+        return 0 < count(_INDEX, _SHARES + value) == count(_INDEX, value)
+
+    def _owning_address(self, key: Key, server: Server) -> set[Key]:
+        """Return those at the address of a server with an id that take whatever is there for their own server."""
+        if not (server.host_id and server.endpoint):
+            return set()
+        sharing = self._scheduled_machines.keys_by_index(_INDEX, f"{_SHARES}{key.namespace}/{server.address_key}")
+        others = self._owners(self._sibling_keys(key, Server(endpoint=server.endpoint)).difference(sharing))
+        return {other.key for other in others if not acknowledges_shared_address(other.head.labels)}
+
+    def _enqueue_siblings(self, key: Key, servers: Iterable[Server], *, of_controls: bool = False) -> None:
+        """:param of_controls: the change may block the server, so it also concerns a machine whose spec has moved."""
+        for server in servers:
+            keys = self._sibling_keys(key, server)
+            if of_controls or not self._all_share(key.namespace, server):
+                keys |= self._owning_address(key, server)
+            for other in self._owners(keys):
+                self._enqueue(other.key, 0.0)
 
     def _users(self, key: Key, server: Server) -> Iterator[tuple[Key, list[tuple[bool, Head]]]]:
-        """Yield each sibling, and those of its objects that are on the server."""
-        for other in sorted(self._sibling_keys(key, server)):
+        """Yield each sibling that may use the server, and those of its objects that are on it."""
+        for other in sorted(self._sibling_keys(key, server) if server.host_id else self._users_of_address(key, server)):
             owner, objects = self._scheduled_machines.get(other), self._objects(other)
             named = server_named(owner) if objects and owner is not None else None
             on_it = [found for found in objects if any(map(server.same_as, _servers_of_child(found[1], named)))]
             yield other, on_it
+
+    def _users_of_address(self, key: Key, server: Server) -> set[Key]:
+        """Return the siblings at an address that have objects or are creating them, without visiting the idle ones."""
+        found = self._keys_with_children_on(key, server) | (self._pending_creations.keys() - {key})
+        # Only the spec tells the server of an object without the annotation.
+        if any(informer.count_by_index(_INDEX, _UNMARKED + key.namespace) for _, informer in self._informers()):
+            found |= _search(self._scheduled_machines, key, server)
+        return found
 
     def _with_use(self, found: Siblings, other: Key, server: Server, objects: list[tuple[bool, Head]]) -> Siblings:
         """Add that a sibling uses the server, if it has children there or is about to create them."""
@@ -337,14 +402,36 @@ def _values(head: Head, server: Server | None) -> Iterable[str]:
     return () if server is None else Role.ON.keys(head.namespace, server)
 
 
-def _by_spec(change: Change) -> Iterable[str] | None:
-    obj, old = change.object, change.old
+def _may_claim(obj: Object) -> bool:
+    """Whether a ScheduledMachine may block or book its server, or is about to be replaced."""
     head = obj.head
+    return (
+        may_have_reclaims(head.annotations) or _KEPT_BY_OWNER in obj.raw or is_leaving(head) or _spec(obj).kill_switch
+    )
+
+
+def _by_spec(change: Change) -> Iterable[str] | None:
+    obj, head = change.object, change.object.head
     if _may_have_former_servers_or_names(obj):
         binding = _binding(obj)
-        return binding.index_values() | {_successor_value(head.namespace, former) for former in binding.former_names}
-    unchanged = change.same_generation and old is not None and not _may_have_former_servers_or_names(old)
-    return None if unchanged else _values(head, server_named(obj))
+        values = [*binding.index_values(), *(_successor_value(head.namespace, each) for each in binding.former_names)]
+    elif _is_listed_as_before(change):
+        return None
+    else:
+        values = list(_values(head, server_named(obj)))
+    claims = [_CLAIMS + value for value in values] if values and _may_claim(obj) else []
+    shares = [_SHARES + value for value in values] if acknowledges_shared_address(head.labels) else []
+    return [*values, *claims, *shares]
+
+
+def _is_listed_as_before(change: Change) -> bool:
+    """Whether only the status has changed, in no way that the index shows."""
+    new, old = change.object, change.old
+    if old is None or not change.same_generation or _may_have_former_servers_or_names(old):
+        return False
+    same_metadata = old.head.annotations == new.head.annotations and old.head.labels == new.head.labels
+    same_stop = (_KEPT_BY_OWNER in old.raw) == (_KEPT_BY_OWNER in new.raw)
+    return same_metadata and same_stop and old.head.deleting == new.head.deleting
 
 
 def _may_have_former_servers_or_names(obj: Object) -> bool:
@@ -362,7 +449,9 @@ def _former_names(obj: Object) -> tuple[str, ...]:
 
 def _by_annotation(change: Change) -> Iterable[str]:
     head = change.object.head
-    return _values(head, _mark(head)) if names.ANNOTATION_SERVER in head.annotations else ()
+    if (server := _mark(head)) is not None:
+        return _values(head, server)
+    return (_UNMARKED + head.namespace,) if _is_child(head) else ()
 
 
 def _spec(obj: Object) -> _Spec:

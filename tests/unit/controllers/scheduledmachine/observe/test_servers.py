@@ -32,6 +32,9 @@ class Indexed(dict):
     def keys_by_index(self, name, value):
         return [key for key, values in self.listed.items() if value in values]
 
+    def count_by_index(self, name, value):
+        return len(self.keys_by_index(name, value))
+
     def put(self, new, **options):
         old, self[new.key] = self.get(new.key), new
         change = Change(ChangeType.ADDED if old is None else ChangeType.MODIFIED, new, old, **options)
