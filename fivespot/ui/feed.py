@@ -6,8 +6,10 @@ states and costs no memory.
 
 from __future__ import annotations
 
+import re
 import secrets
 from collections import Counter, OrderedDict
+from collections.abc import Iterable
 from itertools import takewhile
 from typing import Final, NamedTuple
 
@@ -20,6 +22,7 @@ TOMBSTONES: Final = 1000
 """Deletions that are remembered. A reader that has missed more starts over."""
 _SEEN: Final = 32
 """Beginnings and ends of errors, lateness, holds and overrides that are remembered of a row."""
+_LOGIN_PREFIX: Final = re.compile(r"^(?!system:).*[:#]")
 
 
 class Scope(NamedTuple):
@@ -54,6 +57,7 @@ class Feed:
         self.scopes: Counter[Scope] = Counter()
         self._entries: dict[str, FeedEntry] = {}
         self._tombstones: OrderedDict[str, None] = OrderedDict()
+        self._by_owner: dict[tuple[str, str], set[str]] = {}
 
     def put(self, scope: Scope, row: Row, now: int = 0, *, second_scope: Scope | None = None) -> None:
         """Add or replace a row, and note when something unusual begins or ends. An equal row changes nothing."""
@@ -70,6 +74,8 @@ class Feed:
             self._drop(row.id)
         self.revision += 1
         self._entries[row.id] = FeedEntry(self.revision, scope, row, second_scope)
+        for owner in _owners(row):
+            self._by_owner.setdefault(owner, set()).add(row.id)
 
     def remove(self, row_id: str) -> None:
         """Replace a row, if there is one, by a tombstone."""
@@ -92,10 +98,28 @@ class Feed:
         """Return the entries that changed after a revision, newest first."""
         return list(takewhile(lambda entry: entry.revision > revision, reversed(self._entries.values())))
 
+    def meant_for(self, user: str, groups: Iterable[str]) -> list[FeedEntry]:
+        """Return the entries of the machines that name an owner, also with another case or prefix of the login."""
+        ids = {row_id for owner in _owner_keys((user,), groups) for row_id in self._by_owner.get(owner, ())}
+        return [self._entries[row_id] for row_id in sorted(ids)]
+
     def _drop(self, row_id: str) -> FeedEntry:
         entry = self._entries.pop(row_id)
+        for owner in _owners(entry.row):
+            self._by_owner[owner].remove(row_id)
+            if not self._by_owner[owner]:
+                del self._by_owner[owner]
         self._tombstones.pop(row_id, None)
         self.scopes[entry.scope] -= 1
         if not self.scopes[entry.scope]:
             del self.scopes[entry.scope]
         return entry
+
+
+def _owners(row: Row) -> set[tuple[str, str]]:
+    return _owner_keys(row.owners.users, row.owners.groups) if isinstance(row, MachineRow) and row.owners else set()
+
+
+def _owner_keys(users: Iterable[str], groups: Iterable[str]) -> set[tuple[str, str]]:
+    """Logins are reduced as in ``static/ownership.js``, which tells a viewer of a login that nearly matches."""
+    return {("user", _LOGIN_PREFIX.sub("", each.lower())) for each in users} | {("group", each) for each in groups}

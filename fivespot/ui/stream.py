@@ -28,6 +28,7 @@ from .assets import accepts_gzip
 from .cards import Card, card_of
 from .detail import MachineDetail
 from .feed import Feed, FeedEntry, Scope
+from .outlook import outlook_id
 from .sources import MACHINES, Sources
 from .viewers import Denied, Viewer, Viewers, covers
 
@@ -55,7 +56,8 @@ class _Cursor(NamedTuple):
 class ViewerStream:
     """Answers one request for ``/stream?cursor=CURSOR&machine=NAMESPACE/NAME&cards=1``.
 
-    All parameters are optional. ``machine`` adds the panel of a machine, and ``cards`` the viewer's own servers.
+    All parameters are optional. ``machine`` adds the panel of a machine, and ``cards`` the viewer's own servers. With
+    ``cards``, only the rows of those servers are sent.
 
     :param actions: owners can change reclaims.
     """
@@ -85,6 +87,7 @@ class ViewerStream:
         namespace, _, name = request.query.get("machine", "").partition("/")
         self._machine = Key(namespace, name)
         self._wants_cards = bool(request.query.get("cards"))
+        self._own_rows: dict[str, int] | None = None
         self._shown_cards: list[Card] | None = None
         self._gzip = accepts_gzip(request)
         self._shown: dict[str, Any] | None = None
@@ -121,18 +124,18 @@ class ViewerStream:
         await self._sources.forecasts.refresh()
         detail = await self._read_detail(viewer, grants)
         feed, before, now = self._feed, self._cursor, self._clock.now().timestamp()
-        self._cursor = _Cursor(f"{feed.epoch}{abs(hash(grants)):x}", feed.revision)
+        self._cursor = _Cursor(f"{feed.epoch}{abs(hash((grants, self._wants_cards))):x}", feed.revision)
         reset = before.view != self._cursor.view or not feed.floor <= before.revision <= feed.revision
-        if reset:
-            before = _Cursor()
-        entries = [
-            entry
-            for entry in feed.after(before.revision)
-            if _is_visible(grants, entry) and not (reset and isinstance(entry.row, Removed))
-        ]
+        if self._wants_cards:
+            # A cursor does not tell which rows were the viewer's.
+            reset |= self._own_rows is None
+            rows = self._changed_own_rows(viewer, grants, reset=reset) if reset or before != self._cursor else []
+        else:
+            entries = (entry for entry in feed.after(0 if reset else before.revision) if _is_visible(grants, entry))
+            rows = [entry.row for entry in entries if not (reset and isinstance(entry.row, Removed))]
         self._quiet_ticks += 1
         due = self._clock.monotonic() >= self._heartbeat_due or self._quiet_ticks >= _QUIET_TICKS
-        if not (reset or entries or due or detail != self._shown):
+        if not (reset or rows or due or detail != self._shown):
             return
         cards = await self._cards(viewer, partial(self._find, grants), int(now)) if self._wants_cards else None
         head = {
@@ -149,12 +152,25 @@ class ViewerStream:
             "detail": detail if detail != self._shown else None,
             "cards": cards if cards != self._shown_cards else None,
         }
-        for start in range(0, len(entries), _BATCH):
-            rows = [entry.row for entry in entries[start : start + _BATCH]]
-            await send_line(msgspec.json.encode({"rows": rows}))
+        for start in range(0, len(rows), _BATCH):
+            await send_line(msgspec.json.encode({"rows": rows[start : start + _BATCH]}))
         await send_line(msgspec.json.encode(head))
         self._shown, self._shown_cards, self._quiet_ticks = detail, cards, 0
         self._heartbeat_due = self._clock.monotonic() + (_HEARTBEAT if head["synced"] else 0)
+
+    def _changed_own_rows(self, viewer: Viewer, grants: frozenset[Scope], *, reset: bool) -> list[Row]:
+        """Return the changes of the rows that the owner's page reads, with a removal for each that has left it."""
+        feed, sent = self._feed, {} if reset else self._own_rows or {}
+        own = [entry.row for entry in feed.meant_for(viewer.user, viewer.groups) if _is_visible(grants, entry)]
+        machines = [row for row in own if isinstance(row, MachineRow)]
+        siblings = map(feed.get, {each for row in machines for each in row.siblings})
+        machines += [row for row in siblings if isinstance(row, MachineRow)]
+        schedules = {f"{row.namespace}/{row.schedule}" for row in machines}
+        ids = {*schedules, *map(outlook_id, schedules), *(each for row in machines for each in (row.id, row.forecast))}
+        entries = [each for each in map(feed.entry, sorted(ids)) if each is not None and _is_visible(grants, each)]
+        self._own_rows = {each.row.id: each.revision for each in entries if not isinstance(each.row, Removed)}
+        changed = [each.row for each in entries if self._own_rows.get(each.row.id) not in (None, sent.get(each.row.id))]
+        return [*changed, *map(Removed, sorted(sent.keys() - self._own_rows.keys()))]
 
     def _find(self, grants: frozenset[Scope], row_id: str) -> Row | None:
         entry = self._feed.entry(row_id)
@@ -162,7 +178,8 @@ class ViewerStream:
 
     async def _cards(self, viewer: Viewer, find: FindRow, now: int) -> list[Card]:
         """Return the cards of the viewer's servers, those that are not back in time first."""
-        machines = (entry.row for entry in self._feed.after(0) if isinstance(entry.row, MachineRow))
+        meant = self._feed.meant_for(viewer.user, viewer.groups)
+        machines = (entry.row for entry in meant if isinstance(entry.row, MachineRow))
         owned = [row for row in machines if row.owners and row.owners.include(viewer.user, viewer.groups)]
         cards = []
         for position, row in enumerate(sorted(owned, key=lambda row: natural((row.name, row.namespace))), 1):

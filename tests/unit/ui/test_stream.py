@@ -319,3 +319,26 @@ async def test_strangers_paths_and_too_many_pages_are_refused(fivespot_cluster: 
             assert await status(page) == 429
         assert await status(page) == 200
         assert "definition is not installed" in readers[0].head["notices"][0]
+
+
+async def test_an_owners_page_gets_only_the_rows_of_their_servers(cluster: EmbeddedCluster) -> None:
+    def shown() -> set[str]:
+        return {row["id"] for row in reader.rows.values() if row["type"] == "machine"}
+
+    async def give(name: str, user: str) -> None:
+        await edit(cluster.client, SCHEDULED_MACHINES, name, {"spec": {"owners": {"users": [user]}}})
+        await asyncio.sleep(3)
+
+    ana = TokenViewers("ana", "ana")
+    ana.token = OWNER.token
+    await give("ours/m", "ana")
+    async with served(cluster, ana) as (page, _), reading(page, cards="1") as reader:
+        assert shown() == {"ours/m"}
+        assert "theirs" not in reader.text
+        row = reader.rows["ours/m"]
+        assert {row["forecast"], f"ours/{row['schedule']}", f"ours/{row['schedule']}/outlook"} <= reader.rows.keys()
+        # The page tells of a login that nearly matches.
+        await give("theirs/m", "oidc:Ana")
+        assert shown() == {"ours/m", "theirs/m"}
+        await give("ours/m", "ben")
+        assert shown() == {"theirs/m"}
