@@ -139,6 +139,13 @@ class DeadlineTerms(msgspec.Struct, frozen=True, kw_only=True):
         """Whether ``onScheduleFailure`` is ``HandBack``."""
         return self.handback is not None and self.handback.despite_failure
 
+    @property
+    def longest_return(self) -> timedelta:
+        """The time after a close that the machine may need to go: its deadline, or else grace, drain and clean-up."""
+        if self.handback is not None:
+            return self.handback.deadline
+        return max(self.grace, self.shortest_grace) + self.drain + booking_terms(None).reserve
+
     def latest_drain_start(self, gone_by: datetime) -> datetime:
         """Return the last instant at which the whole drain and the reserve still fit."""
         return booking_terms(self.handback).latest_start(gone_by, self.drain)

@@ -15,6 +15,7 @@ from fivespot.runtime.client.discovery import GroupServed
 from fivespot.runtime.errors import KindNotServedError
 from fivespot.views.concurrency import map_concurrently
 from fivespot.views.leaders import Leaders
+from fivespot.views.opening_margin import shortest_margin
 from fivespot.views.schedule_faults import fault_below
 from fivespot.views.summaries import ScheduleSummary, summarize_schedule
 
@@ -125,7 +126,7 @@ async def schedule_state(reader: ClusterReader, schedule: ScheduleId, now: datet
 
 
 async def with_fault_below(reader: ClusterReader, top: ScheduleSummary, now: datetime) -> ScheduleSummary:
-    """Read the schedules that one builds on, as far as the user may, and add the lowest that is at fault."""
+    """Read the schedules that one builds on, as far as the user may, and add the lowest at fault and the margin."""
 
     async def read(source: ScheduleId) -> ScheduleSummary | None:
         with suppress(ApiError):
@@ -141,7 +142,8 @@ async def with_fault_below(reader: ClusterReader, top: ScheduleSummary, now: dat
         asked.update(wanted)
         level = list(filter(None, await map_concurrently(read, wanted)))
         found |= {each.id: each for each in level}
-    return replace(top, fault_below=fault_below(top, found, now)) if found else top
+    margin = shortest_margin(top.id, {each.id: each.margin_terms for each in (top, *found.values())})
+    return replace(top, fault_below=fault_below(top, found, now), margin=margin)
 
 
 async def sources_of(reader: ClusterReader, kind: str, obj: Object) -> list[ScheduleId]:

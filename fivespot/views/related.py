@@ -33,7 +33,9 @@ def related_objects_of(
     related = RelatedObjects(leaders=leaders)
     if schedule is not None:
         stale = schedule.staleness(now)
-        related = RelatedObjects(schedule.announced, stale, leaders, fault_below=schedule.fault_below)
+        related = RelatedObjects(
+            schedule.announced, stale, leaders, fault_below=schedule.fault_below, margin=schedule.margin
+        )
     if (binding := servers.get(key)) is None:
         return related
     server = servers.of(binding)

@@ -29,6 +29,7 @@ from fivespot.runtime import Key, Object
 from fivespot.runtime.objects import group_of, rfc3339
 from fivespot.views.blockers import FaultBelow, stale_schedule
 from fivespot.views.facts import Claim, Fact
+from fivespot.views.opening_margin import NO_TERMS, Margin, MarginTerms, margin_terms
 from fivespot.views.plain_words import plain
 from fivespot.views.schedule_warnings import own_warnings, schedule_warnings, warnings_for_machines
 from fivespot.views.server import ServerState, Word
@@ -59,7 +60,7 @@ class ScheduleSummary:
     :param edited: when it was last written, apart from its status, if that is known.
     :param override_decides_next: its next change is the start or the end of an override, which may be at any time.
     :param override_begins: the start of the first pending override, of which ``message`` knows nothing.
-    :param fault_below: known only once its sources have been read.
+    :param fault_below: known only once its sources have been read, as is ``margin``.
     """
 
     id: ScheduleId
@@ -77,7 +78,9 @@ class ScheduleSummary:
     edited: datetime | None = None
     override_decides_next: bool = False
     override_begins: datetime | None = None
+    margin_terms: MarginTerms = NO_TERMS
     fault_below: FaultBelow | None = None
+    margin: Margin | None = None
 
     @property
     def cause(self) -> FaultBelow | None:
@@ -155,6 +158,7 @@ def summarize_schedule(kind: str, obj: Object) -> ScheduleSummary:
         edited=last_edit(head, body) if outdated else None,
         override_decides_next=bool(announced) and announced in edges,
         override_begins=min(filter(None, starts), default=None),
+        margin_terms=margin_terms(ScheduleId(head.namespace, kind, head.name), body),
     )
 
 

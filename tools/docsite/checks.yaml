@@ -78,12 +78,14 @@ machines:
   finds: >-
     A machine, set or capacity has failed, is [late](../guides/handback.md#late), is not confirmed to be back, has
     [missed its start](../guides/handback.md#a-missed-start), is not launchable, is ignored or is
-    [blocked](why.md#what-blocks-a-machine); a machine is due back while its schedule gives no verdict; a hold or reclaim has no end; or one server is named twice. Notes, which
+    [blocked](why.md#what-blocks-a-machine); a machine is due back while its schedule gives no verdict; a machine needs longer to go than
+    [the margin](../schedules/combining.md#a-market-under-not) before a market or a freeze; a hold or reclaim has no end; or one server is named twice. Notes, which
     fail no check, suggest the guard and [a reservation for the owner](#the-owners-reservation).
   codes: [FleetObjectIgnored, FleetObjectInTrouble, MemberRefused, MemberNameTaken, ServerLentTwice, MachineFailed,
     MachineStuck, HandbackLate, HandbackDue, MachineIgnored, NotLaunchable, WorkloadAccessFailed, MemberEdited, MemberKept,
     WaitingForServer, ServerTakenBack, SetMissing, MachinePending, NotConfirmed, Blocked, HandbackAtRisk, StartMissed,
-    HeldForever, ReclaimedForever, ServerShared, AddressShared, SameInfrastructure, NoGuard, NoReservation]
+    HeldForever, ReclaimedForever, ServerShared, AddressShared, SameInfrastructure, MarginTooShort,
+    NoGuard, NoReservation]
 orphans:
   finds: >-
     An object has fivespot's label, but its ScheduledMachine is gone.

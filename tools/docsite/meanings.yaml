@@ -164,6 +164,7 @@ reasons:
   CheckSpec: The reason of condition `SpecWarnings`.
   DecisionFailed: The provider raised an error.
   DecisionTimedOut: The provider did not decide in time.
+  HoursRemoved: A CapitalMarketsSchedule was edited. The event names the coming hours that its dates close.
   InvalidSpec: The spec is invalid. The last verdict stays.
   NamespaceNotWatched: The schedule needs an object outside of the manager's `--namespaces`.
   Overridden: An override decides.

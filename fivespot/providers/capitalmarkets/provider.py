@@ -14,14 +14,16 @@ from fivespot.providers.sdk import Column, Context, EventNote, Provider, SpecErr
 from fivespot.providers.sdk.status import SPEC_WARNINGS
 from fivespot.providers.settings import ProviderSettings
 from fivespot.schedule import Cause, Evaluation, ScheduleError, parse_date
-from fivespot.schedule.civil import day_of
+from fivespot.schedule.civil import date_of, day_of
 from fivespot.schedule.grammar import DAY
-from fivespot.schedule.market import MarketTimeline, read_calendar
-from fivespot.schedule.market.advice import advice_on_calendar, displaced_dates
+from fivespot.schedule.intervals import seconds_of
+from fivespot.schedule.market import MarketCalendar, MarketTimeline, read_calendar
+from fivespot.schedule.market.advice import advice_on_calendar, displaced_dates, removed_hours
 from fivespot.schedule.market.catalog import Catalog
 from fivespot.schedule.market.timeline import MarketPattern
 
 from .coverage import Coverage
+from .edits import is_edited, removal_notes
 from .remarks import Remarks
 from .spec import (
     CALENDAR_CHANGED,
@@ -74,10 +76,23 @@ class Market:
         if not calendar.special_sessions:
             return []
         regular = replace(calendar, special_sessions=())
-        return displaced_dates(calendar, self.coverage.pattern(regular) if self.coverage else MarketPattern(regular))
+        return displaced_dates(calendar, self._pattern(regular))
+
+    def _pattern(self, calendar: MarketCalendar) -> MarketPattern:
+        return self.coverage.pattern(calendar) if self.coverage else MarketPattern(calendar)
+
+    def _notes_on_edit(self, at: datetime) -> tuple[EventNote, ...]:
+        calendar, now = self.timeline.calendar, seconds_of(at)
+        regular = replace(calendar, holidays=frozenset(), early_closes=(), late_opens=(), special_sessions=())
+        today = date_of((now + calendar.zone.era(now).offset) // DAY)
+        removed = removed_hours(calendar, self._pattern(calendar), self._pattern(regular), today)
+        source = f"the calendar of {self.coverage.exchange.code}" if self.coverage else "its sessions"
+        return removal_notes(removed, f"{source} ({calendar.zone.name})")
 
     def review(self, verdict: Verdict, at: datetime, context: Context) -> Verdict:
-        """Keep ``status.calendar`` up to date, and announce updates of the exchange's data."""
+        """Keep ``status.calendar`` up to date, and announce edits of the spec and updates of the exchange's data."""
+        if is_edited(context):
+            verdict = replace(verdict, notes=(*verdict.notes, *self._notes_on_edit(at)))
         if self.coverage is not None:
             return self.coverage.review(verdict, at, context)
         return replace(verdict, status={"calendar": None}) if "calendar" in context.status else verdict

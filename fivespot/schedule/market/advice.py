@@ -6,14 +6,14 @@ from collections.abc import Iterator
 from datetime import date
 
 from fivespot.schedule.advice import day_gap_advice, gap_advice, hour_rule_advice, unused_date, week_of, zone_advice
-from fivespot.schedule.civil import day_of
+from fivespot.schedule.civil import date_of, day_of
 from fivespot.schedule.evaluate import widening
 from fivespot.schedule.grammar import DAY, DAYS, format_time
 from fivespot.schedule.intervals import Interval, clip, merge, subtract
 from fivespot.schedule.rules import HourRule, SpanWindow
 
 from .rules import MarketCalendar
-from .timeline import MarketPattern
+from .timeline import MarketPattern, closed_spans
 
 WHOLE_DAY = "write a holiday if that is meant"
 
@@ -55,6 +55,19 @@ def _special_hours(calendar: MarketCalendar) -> dict[date, list[Interval]]:
     for each in calendar.special_sessions:
         special.setdefault(each.date, []).extend(each.hours.pieces(calendar.breaks))
     return special
+
+
+def removed_hours(
+    calendar: MarketCalendar, actual: MarketPattern, regular: MarketPattern, first: date
+) -> Iterator[tuple[date, list[Interval]]]:
+    """Yield the dates from ``first`` on from which the dates of a calendar take open times, with those times.
+
+    :param regular: the hours that the calendar would have without any dates.
+    """
+    for day in sorted(each for each in closed_spans(calendar) if each >= day_of(first)):
+        kept = _open_times(actual, day)
+        if removed := [piece for usual in _open_times(regular, day) for piece in subtract(usual, kept)]:
+            yield date_of(day), removed
 
 
 def _open_times(pattern: MarketPattern, day: int) -> list[Interval]:

@@ -20,6 +20,7 @@ from fivespot.runtime import Object, Resource
 from fivespot.runtime.objects import rfc3339
 from fivespot.views.blockers import Blocker
 from fivespot.views.leaders import CLUSTER_API_LEASE, NO_LAPSE, Leaders
+from fivespot.views.opening_margin import MARGIN_TOO_SHORT, Margin
 from fivespot.views.plain_words import plain
 from fivespot.views.reader import ClusterReader, list_schedules, optional_lendings, with_fault_below
 from fivespot.views.related import LendingReader
@@ -156,6 +157,7 @@ async def check_machines(scope: Scope, result: CheckResult) -> None:
             cause = Cause(_cause_key(machine, each, causes), key, min(map(urgency_of, covered)))
             report(code, _finding_text(machine, each), *_advice(machine, covered), cause=cause)
         check_implied(machine, obj, now, result)
+        _check_margin(machine, (await lendings.related(machine)).margin, result)
         if (hold := machine.inputs.own.hold) is not None and hold.until is None:
             advice = "It does not follow its schedule, and uninstalling would hang. If the hold was forgotten:"
             result.warning("HeldForever", f"{key} is {hold}", advice, f"fivespot release {key} --force")
@@ -176,6 +178,13 @@ async def check_machines(scope: Scope, result: CheckResult) -> None:
     if len(reclaimed) > _LISTED:
         reclaimed[_LISTED:] = [f"{len(reclaimed) - _LISTED} more reclaimed"]
     result.summary = "; ".join([f"{count(len(machines), 'machine')}, none failed or stuck", *reclaimed])
+
+
+def _check_margin(machine: LendingSummary, margin: Margin | None, result: CheckResult) -> None:
+    if margin is not None and (shortfall := margin.shortfall(machine.inputs.terms)):
+        advice, command = "For the times at which it is drained:", f"fivespot timeline {machine.key}"
+        cause = Cause((machine.schedule, shortfall), machine.key)
+        result.warning(MARGIN_TOO_SHORT, f"{machine.key}: {shortfall}", advice, command, cause=cause)
 
 
 def _cause_key(machine: LendingSummary, problem: Problem, causes: CauseKeys) -> Hashable:

@@ -31,6 +31,7 @@ from fivespot.views.explanation.live import Unread
 from fivespot.views.explanation.remedies import remedies
 from fivespot.views.explanation.verdict import Remedy, Settled, followable
 from fivespot.views.facts import Fact
+from fivespot.views.opening_margin import MARGIN_TOO_SHORT
 from fivespot.views.schedule_warnings import warnings_for_machines
 from fivespot.views.summaries import summarize_machine
 from fivespot.views.wording import SIBLING, verdict_word, whose
@@ -179,7 +180,7 @@ def explain(evaluated: Evaluated, user: str = "") -> Explanation:
         gone_by=status.handback_deadline,
         kept_by_sibling=_sibling_should_have_left(evaluated),
         whose=owned,
-        schedule_warnings=(*_fault_below(evaluated, health), *_schedule_warnings(evaluated)),
+        schedule_warnings=(*_fault_below(evaluated, health), *_schedule_warnings(evaluated), *_short_margin(evaluated)),
     )
 
 
@@ -305,6 +306,12 @@ def _fault_below(evaluated: Evaluated, health: Health) -> Iterator[Statement]:
         return
     message = f"{evaluated.snapshot.spec.schedule} depends on a schedule that fails: {below.message}"
     yield Statement("SourceFailing", "True", "SourceFailing", clean(message, _TEXT))
+
+
+def _short_margin(evaluated: Evaluated) -> Iterator[Statement]:
+    margin = evaluated.related.margin
+    if margin is not None and (shortfall := margin.shortfall(evaluated.inputs.terms)):
+        yield Statement(MARGIN_TOO_SHORT, "True", MARGIN_TOO_SHORT, clean(shortfall, _TEXT))
 
 
 def _schedule_warnings(evaluated: Evaluated) -> Iterator[Statement]:

@@ -2,6 +2,7 @@
 
 import asyncio
 import json
+import re
 from contextlib import nullcontext, suppress
 from datetime import UTC, datetime
 
@@ -11,6 +12,7 @@ from structlog.testing import capture_logs
 from fivespot.cli.shared.cluster import flags
 from fivespot.providers.registry import shipped_resource
 from fivespot.runtime import ConfigError
+from fivespot.runtime.telemetry.events import EVENTS
 from fivespot.testing.virtual_time import VirtualTimeLoop
 from fivespot.ui.rows import STATUS_ONLY, schedule_row
 from simulation.trading_floor import trading_floor
@@ -306,7 +308,7 @@ def test_the_guides_closure_on_cme_keeps_the_next_trade_date(tmp_path):
         "earlyCloses": [{"date": "2027-02-09", "close": "16:00"}],
     }
     timeline = json.loads(preview(tmp_path, market("CMES", **closure), "2027-02-09T12:00", "-o", "json"))
-    assert [each["at"] for each in timeline["transitions"]] == ["2027-02-09T22:00:00Z", "2027-02-10T23:00:00Z"]
+    assert [each["at"] for each in timeline["transitions"]] == ["2027-02-09T22:00:00Z", "2027-02-10T22:45:00Z"]
     assert "Notes" not in preview(tmp_path, market("CMES", **closure), "2027-02-09T12:00")
 
 
@@ -323,3 +325,73 @@ def test_samples_under_a_misspelt_name_are_refused(tmp_path, names, refused):
     )
     done = run("-f", str(file), "--name", "closed", *(f"--samples={name}={tmp_path / 'range.json'}" for name in names))
     assert (bool(done.exit_code), names[0] in str(done.exception)) == (refused, refused)
+
+
+def diff(rig, tmp_path, *objects):
+    result = rig.run(f"timeline -f {write(tmp_path / 'edited.json', *objects)} --diff -o json")
+    found = {each["name"]: (each["gained"], each["lost"]) for each in json.loads(result.stdout)["schedules"]}
+    assert result.exit_code == bool(found)
+    return found
+
+
+def edited(schedule, **spec):
+    return {**schedule, "spec": {**schedule["spec"], **spec}}
+
+
+@pytest.mark.costly
+@pytest.mark.contract("C6.5")
+def test_a_diff_shows_what_an_edit_lends_also_above_the_edited_schedule(open_floor, tmp_path):
+    objects, rig = example(), open_floor(EVENING)
+    rig.run("override set cms/nyse --active --for 1h")
+    unchanged = rig.run(f"timeline -f {write(tmp_path / 'same.json', *objects.values())} --diff")
+    assert (unchanged.exit_code, unchanged.output) == (0, "")
+    for edit, start in (
+        ({"holidays": ["2027-11-15"]}, "2027-11-15T13:30:00Z"),
+        ({"earlyCloses": [{"date": "2027-11-15", "close": "13:00"}]}, "2027-11-15T18:30:00Z"),
+    ):
+        hours = [{"start": start, "end": "2027-11-15T21:30:00Z"}]
+        assert diff(rig, tmp_path, edited(objects["nyse"], **edit)) == {"nyse": ([], hours), "after-hours": (hours, [])}
+    moved = diff(rig, tmp_path, edited(objects["year-end"], timezone="UTC"))
+    assert moved.keys() == {"year-end", "after-hours"}
+    assert all(gained and lost for gained, lost in moved.values())
+    assert diff(rig, tmp_path, market("XLON")).keys() == {"market"}
+    assert "XLOM" in rig.refusal(f"timeline -f {write(tmp_path / 'wrong.json', market('XLOM'))} --diff")
+
+
+@pytest.mark.contract("C6.5")
+def test_an_event_names_the_hours_that_an_edit_takes_from_the_exchange(open_floor):
+    rig = open_floor(EVENING)
+    nyse = rig.of(("spotschedules.5spot.finos.org/v1alpha1", "CapitalMarketsSchedule"), "nyse")
+    nyse.edit(holidays=["2027-02-09", "2027-03-15"], earlyCloses=[{"date": "2027-03-16", "close": "13:00"}])
+    rig.wait(60)
+    events = (each.decode() for each in rig.do(rig.cluster.client.list(EVENTS)))
+    [note] = (each["note"] for each in events if each["reason"] == "HoursRemoved")
+    assert note.endswith(": 2027-03-15 09:30-16:00; 2027-03-16 13:00-16:00")
+
+
+@pytest.mark.contract("C6.4")
+@pytest.mark.parametrize(
+    ("lead", "frozen", "terms", "named"),
+    [
+        (None, False, {}, None),
+        (None, False, {"gracefulShutdownTimeout": "25m"}, "CapitalMarketsSchedule/nyse"),
+        (None, False, {"handback": {"deadline": "20m"}}, "CapitalMarketsSchedule/nyse"),
+        ("0s", False, {}, "CapitalMarketsSchedule/nyse"),
+        ("1h", False, {"gracefulShutdownTimeout": "25m"}, None),
+        ("1h", True, {}, "ChangeFreezeSchedule/year-end"),
+        ("0s", True, {"handback": {"deadline": "0s"}}, None),
+    ],
+)
+def test_the_commands_name_a_market_or_freeze_that_a_machine_would_outlast(open_floor, lead, frozen, terms, named):
+    objects = example()
+    objects["nyse"]["spec"] = {"exchange": "XNYS"} | ({"leadTime": lead} if lead else {})
+    if not frozen:
+        del objects["after-hours"]["spec"]["all"]
+    template = objects["racks"]["spec"]["template"]["spec"]
+    for field in ("handback", "gracefulShutdownTimeout", "nodeDrainTimeout"):
+        template.pop(field, None)
+    template.update(terms)
+    rig = open_floor(EVENING, objects)
+    for line in ("why rack-1", "doctor --check machines", "timeline rack-1"):
+        warned = re.findall(r"may stay for .+? after (\S+)", said(rig, line))
+        assert set(warned) == ({named} if named else set()), line

@@ -21,6 +21,7 @@ from fivespot.cli.shared.cluster.session import Session
 from fivespot.cli.shared.cluster.targets import read_target
 from fivespot.cli.shared.cluster.zones import RowZones, zone_for_input, zone_for_output, zones_for_rows
 from fivespot.cli.shared.console import echo_json, table, warn
+from fivespot.cli.shared.override_manager import FIELD_MANAGER
 from fivespot.cli.shared.zones import in_one_zone
 from fivespot.contract import clean
 from fivespot.lending.health import REPORT_TIMEOUT
@@ -36,7 +37,7 @@ from fivespot.views.wall_clock import local
 
 from .deadlines import deadline_warning, opening_warning
 from .effect import describe, earlier_ends, opened_window, predict
-from .entries import FIELD_MANAGER, apply_entry, client_side_owner, entry_of, is_planned, owners, remove_entries
+from .entries import apply_entry, client_side_owner, entry_of, is_planned, owners, remove_entries
 from .period import just_passed_warning, lost_stop, name_by_start, read_period, replacement_warning
 from .schedule import LiveSchedule, read_schedule
 from .trading import TRADING_REMEDY, bypassed_trading

@@ -7,6 +7,7 @@ from collections.abc import Collection, Mapping
 from datetime import datetime
 from typing import Any, Final
 
+from fivespot.cli.shared.override_manager import FIELD_MANAGER
 from fivespot.lending.status import items_at, read_instant, text_at, value_at
 from fivespot.providers.sdk import Override
 from fivespot.providers.sdk.override_spec import MAX_OVERRIDES
@@ -16,8 +17,6 @@ from fivespot.runtime.objects import rfc3339
 
 from .schedule import LiveSchedule, read_schedule
 
-FIELD_MANAGER: Final = "fivespot-override"
-"""Prefix of the field managers; the name of the entry follows, so that no apply removes an entry of another name."""
 _ATTEMPTS: Final = 5
 _LAST_APPLIED: Final = "kubectl.kubernetes.io/last-applied-configuration"
 _ITEM_KEY: Final = "k:"

@@ -13,13 +13,20 @@ from fivespot.cli.shared.console import colours, echo_json, shows, write_file
 from fivespot.cli.shared.documents import STDIN
 from fivespot.cli.shared.period import read_period
 from fivespot.cli.shared.zones import read_zone
-from fivespot.forecast.schedules import ProviderKinds, followed_exchanges, listed, select, zone_name
+from fivespot.forecast.schedules import (
+    ProviderKinds,
+    followed_exchanges,
+    listed,
+    select,
+    zone_name,
+)
 from fivespot.forecast.simulate import prepare
 from fivespot.manager.exchange_data import read_catalog
 from fivespot.manager.provider_loader import load_providers
 from fivespot.runtime import ConfigError, SystemClock, configure_logging
 from fivespot.runtime.objects import rfc3339
 
+from .diff import compare
 from .files import read_files
 from .live import read_live
 from .report import TimelineInputs, TimelineReport
@@ -34,7 +41,8 @@ def timeline(
     cluster: ClusterFlags,
     filenames: tuple[str, ...],
     start: str,
-    end: str,
+    end: str | None,
+    diff: bool,
     name: str | None,
     output: str,
     png: str | None,
@@ -44,7 +52,7 @@ def timeline(
     exchange_data: str | None,
 ) -> None:
     """Show when a schedule is active over a period."""
-    _check_source(target, filenames, name)
+    _check_source(target, filenames, name, with_diff=diff and any((target, name, png, ics, samples)))
     zone = cluster.zone.name if cluster.zone else None
     if png == ics == "-":
         raise ConfigError("--png - and --ics - both write to standard output: name a file for one of them")
@@ -52,9 +60,11 @@ def timeline(
     own = load_providers(provider)
     # Only the log has the text of a provider's error, and by default it would mix with the output.
     configure_logging("text")
+    if diff:
+        sys.exit(compare(cluster, filenames, own, exchanges, start, end or "+366d", output))
     if recordings and start == "now":
         start = rfc3339(min(each.start for each in recordings.values()), fraction=True)
-        end = rfc3339(max(each.end for each in recordings.values()), fraction=True) if end == "+14d" else end
+        end = rfc3339(max(each.end for each in recordings.values()), fraction=True) if end is None else end
     if target is not None:
         live = cluster.run(lambda session: read_live(session, target))
         objects, now, reported = live.bodies, live.now, live.reported
@@ -80,7 +90,7 @@ def timeline(
     warn_of_other_schedules(objects, chosen)
     for number, schedule in enumerate(chosen):
         zoned = read_zone(zone or zone_name(schedule, inputs.schedules, exchanges), f"{schedule}: spec.timezone")
-        period = read_period(start, end, zoned, now)
+        period = read_period(start, end or "+14d", zoned, now)
         with _adding(reported):
             report = TimelineReport(inputs, schedule, period, zoned, now)
         if png:
@@ -96,7 +106,10 @@ def timeline(
             click.echo(f"\n{text}" if number else text, nl=False, color=colours())
 
 
-def _check_source(target: str | None, filenames: tuple[str, ...], name: str | None) -> None:
+def _check_source(target: str | None, filenames: tuple[str, ...], name: str | None, *, with_diff: bool) -> None:
+    """:param with_diff: ``--diff`` is given with something that it has no use for."""
+    if with_diff:
+        raise ConfigError("--diff compares files with the cluster; leave out a name, --png, --ics and --samples")
     if target is not None and target.endswith((".yaml", ".yml", ".json", ".ics")):
         raise ConfigError(f"{target} looks like a file; write -f {target}")
     if (target is not None) == bool(filenames):

@@ -24,7 +24,8 @@ class _Options(TypedDict):
     cluster: ClusterFlags
     filenames: tuple[str, ...]
     start: str
-    end: str
+    end: str | None
+    diff: bool
     name: str | None
     output: str
     png: str | None
@@ -47,7 +48,18 @@ class _Options(TypedDict):
     "input. Repeatable.",
 )
 @click.option("--from", "start", metavar="T", default="now", help="Start of the period.")
-@click.option("--to", "end", metavar="T", default="+14d", help="End of the period; a distance counts from --from.")
+@click.option(
+    "--to",
+    "end",
+    metavar="T",
+    help="End of the period; a distance counts from --from. By default +14d, and +366d with --diff.",
+)
+@click.option(
+    "--diff",
+    is_flag=True,
+    help="Show only the active times that the files would add to or remove from the cluster's schedules. The exit code "
+    "is 0 if there are none, 1 if there are, and 2 after an error.",
+)
 @click.option("--name", metavar="[NAMESPACE/][KIND/]NAME", help="The schedule to show, if there are several.")
 @output_option
 @click.option(
@@ -75,6 +87,7 @@ def timeline(**options: Unpack[_Options]) -> None:
     fivespot timeline team-a/tbss/hours     from the cluster
     fivespot timeline web-1                 the schedule of a machine
     fivespot timeline sms/lab               that of a set, with its hosts
+    fivespot timeline -f hours.yaml --diff  what applying the file would change
 
     For a set, or a machine with a deadline or a reclaim, also in the files, it shows when they are drained and gone.
 

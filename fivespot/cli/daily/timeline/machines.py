@@ -18,11 +18,11 @@ from fivespot.controllers.scheduledmachine import reported_booking
 from fivespot.forecast.forecast import Forecast, Interval, Period
 from fivespot.forecast.inputs import ForecastInputs, forecast_inputs_of
 from fivespot.forecast.lending import Lending, Window, decision_at, forecast_machine
-from fivespot.forecast.schedules import Schedule
+from fivespot.forecast.schedules import Schedule, find, find_schedules
 from fivespot.lending.controls import HOLD, Want
 from fivespot.lending.health import health_of
 from fivespot.lending.inputs import read_inputs, unchecked_head
-from fivespot.lending.kinds import MACHINES
+from fivespot.lending.kinds import MACHINES, ScheduleId
 from fivespot.lending.owner_words import RETURN_CODES
 from fivespot.lending.problems import Code
 from fivespot.lending.server_view import Servers, read_binding
@@ -31,6 +31,7 @@ from fivespot.runtime import ConfigError
 from fivespot.runtime.objects import group_of, rfc3339
 from fivespot.views.blockers import RelatedObjects
 from fivespot.views.leaders import NO_LAPSE
+from fivespot.views.opening_margin import Margin, margin_terms, shortest_margin
 from fivespot.views.related import related_objects_of
 from fivespot.views.server import ServerState
 from fivespot.views.shown_problems import problem_line
@@ -102,6 +103,7 @@ def machine_timelines(
     machines = [(body, read_binding(unchecked_head(body), body)) for body in objects if _is_machine(body)]
     servers = Servers(binding for _, binding in machines if binding.has_claim(now))
     siblings = Servers(binding for _, binding in machines)
+    margin = _margin_of(schedule, find_schedules(objects))
     groups: dict[_Group, list[str]] = {}
     for body, binding in machines:
         if not _follows(body, schedule):
@@ -109,7 +111,7 @@ def machine_timelines(
         forecast_inputs = forecast_inputs_of(body, now).with_siblings(servers.of(binding).coming_controls(now), now)
         # A timeline is computed from the spec of the schedule, and may come from files, which have no Leases.
         related = related_objects_of(binding.key, None, NO_LAPSE, siblings, now)
-        if (group := _group_of(body, forecast_inputs, related, period, now)) is not None:
+        if (group := _group_of(body, forecast_inputs, related._replace(margin=margin), period, now)) is not None:
             groups.setdefault(group, []).append(_name(body))
     if not groups:
         return []
@@ -125,6 +127,18 @@ def machine_timelines(
         earlier_members = tables[appearance].names if appearance in tables else ()
         tables[appearance] = MachineTimeline([*earlier_members, *members], group, lendings)
     return list(tables.values())
+
+
+def _margin_of(schedule: Schedule, schedules: Sequence[Schedule]) -> Margin | None:
+    top = ScheduleId(schedule.namespace, schedule.kind, schedule.name)
+    terms = {top: margin_terms(top, schedule.body)}
+    waiting = [top]
+    while waiting:
+        for source, _ in terms[waiting.pop()].sources:
+            if source not in terms and (found := find(schedules, *source)) is not None:
+                terms[source] = margin_terms(source, found.body)
+                waiting.append(source)
+    return shortest_margin(top, terms)
 
 
 def _lendings(
@@ -178,7 +192,9 @@ def _group_of(
     """Return a machine's grouping key; None if it simply follows its schedule, and so needs no table of its own."""
     status = Status(body.get("status"))
     set_name = text_at(body, "metadata", "labels", names.LABEL_SET)
-    note = "; ".join(dict.fromkeys([*_problems(body, status, related, now), *_notes(forecast_inputs, status, now)]))
+    shortfall = related.margin.shortfall(forecast_inputs.terms) if related.margin is not None else ""
+    notes = [*_problems(body, status, related, now), *_notes(forecast_inputs, status, now), shortfall]
+    note = "; ".join(dict.fromkeys(filter(None, notes)))
     if not (note or set_name or forecast_inputs.siblings) and value_at(body, "spec", "handback") is None:
         return None
     if problems := _invalid_timeouts(body):

@@ -16,7 +16,7 @@ from msgspec import structs
 from fivespot._extras import require_modules
 from fivespot.cli.shared.zones import in_zone
 from fivespot.contract.warnings import MEMBER_WARNINGS
-from fivespot.forecast.forecast import Forecast, HorizonReached, Period
+from fivespot.forecast.forecast import Forecast, HorizonReached, Interval, Period
 from fivespot.forecast.margins import margins, without_margins
 from fivespot.forecast.overridden import NOT_OVERRIDDEN, overridden_times, without_overrides
 from fivespot.forecast.samples import Recording
@@ -113,6 +113,12 @@ def _simulation(
     except HorizonReached as reached:
         return _simulation(inputs, schedule, reached.horizon - timedelta(seconds=1), assumptions)
     return simulation
+
+
+def active_times(inputs: TimelineInputs, schedule: Schedule, period: Period) -> list[Interval]:
+    """Return the times at which a schedule is active, or may be. Raises as :class:`TimelineReport`."""
+    assumptions = assumptions_for(schedule, inputs.schedules, inputs.is_predictable)
+    return _simulation(inputs, schedule, period.start, assumptions).forecast(schedule).active_times(period)
 
 
 class TimelineReport:

@@ -1,0 +1,132 @@
+"""Reads the objects that ``--diff`` compares: as the cluster has them, and as the files would leave them."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Mapping, Sequence
+from datetime import datetime
+from typing import Any, Final, NamedTuple
+
+from fivespot.api import names
+from fivespot.cli.shared.cluster.session import Session
+from fivespot.cli.shared.override_manager import FIELD_MANAGER
+from fivespot.lending.kinds import ScheduleId
+from fivespot.lending.status import items_at, mapping_at, text_at
+from fivespot.providers.changefreeze.feeds import CONFIG_MAPS
+from fivespot.providers.composite.freezes import FREEZE
+from fivespot.providers.grants import GRANTS
+from fivespot.providers.references import Target, entries, targets_of
+from fivespot.runtime import ForbiddenError
+from fivespot.runtime.objects import field_writer, group_of
+from fivespot.views.reader import list_schedules
+
+Json = dict[str, Any]
+_Objects = Mapping[ScheduleId, Json]
+
+_CONTENT: Final = ("spec", "data", "binaryData")
+
+
+class Versions(NamedTuple):
+    """The schedules, grants and feeds before and after the files are applied.
+
+    :param affected: the schedules that the files change, and those that build on them.
+    :param now: by the API server's clock.
+    """
+
+    before: list[Json]
+    after: list[Json]
+    affected: list[ScheduleId]
+    now: datetime
+
+
+async def read_versions(session: Session, files: Sequence[Json]) -> Versions:
+    """Read what the files change. Objects without a namespace are in that of the session.
+
+    :raises ApiError: a schedule of the files, or an object that an affected one depends on, cannot be read.
+    """
+    written = {_id(body): body for body in (_placed(each, session.namespace) for each in files if _matters(each))}
+    stored = await _schedules(session, written)
+    after = stored | {key: _applied(body, stored.get(key)) for key, body in written.items()}
+    edited = {key for key in written if _content(after[key]) != _content(stored.get(key, {}))}
+    affected = _with_dependents(edited, after)
+    needed = _with_sources(affected, stored) | _with_sources(affected, after)
+    for key in sorted(needed):
+        if key.kind == CONFIG_MAPS.kind and (feed := await session.find(CONFIG_MAPS.group_kind, key.key)):
+            stored[key] = feed.decode()
+    granting = {key.namespace for key in needed}
+    for namespace in sorted(granting) if len(granting) > 1 and await session.resource(GRANTS.group_kind) else ():
+        stored |= {_id(body): body for body in (each.decode() for each in await session.objects(GRANTS, namespace))}
+    after = stored | after
+    before, later = ([body for key, body in each.items() if _is_kept(key, needed)] for each in (stored, after))
+    schedules = sorted(key for key in affected if key.kind not in (CONFIG_MAPS.kind, GRANTS.kind))
+    return Versions(before, later, schedules, await session.now())
+
+
+async def _schedules(session: Session, written: _Objects) -> dict[ScheduleId, Json]:
+    """List the schedules of all namespaces, or else of those that the files name."""
+    lists = [await list_schedules(session, None)]
+    if any(isinstance(error, ForbiddenError) for error in lists[0].errors.values()):
+        named = {each.namespace for key, body in written.items() for each in (key, *_sources(key, body))}
+        lists = [await list_schedules(session, namespace) for namespace in sorted(named)]
+    kinds = {key.kind for key in written}
+    for kind, error in (item for each in lists for item in each.errors.items()):
+        # A composite that cannot be read would be missing from the result without a sign.
+        if kind in kinds or kind == "CompositeSchedule":
+            raise error
+    return {key: obj.decode() for each in lists for key, obj in each.objects.items()}
+
+
+def _applied(body: Json, stored: Json | None) -> Json:
+    """Return an object with what an apply keeps: its status, and the overrides of ``fivespot override``."""
+    if stored is None:
+        return body
+    listed = {each.get("name") for each in entries(body, "overrides")}
+    kept = [each for each in entries(stored, "overrides") if each.get("name") not in listed and _by_hand(stored, each)]
+    spec = {**mapping_at(body, "spec"), "overrides": [*items_at(body, "spec", "overrides"), *kept]}
+    return {**body, "status": stored.get("status"), **({"spec": spec} if kept else {})}
+
+
+def _by_hand(stored: Json, override: Mapping[str, Any]) -> bool:
+    writer = field_writer(stored, "spec", "overrides", f'k:{{"name":"{override.get("name")}"}}')
+    return writer is not None and writer.manager.startswith(FIELD_MANAGER)
+
+
+def _with_dependents(found: set[ScheduleId], objects: _Objects) -> set[ScheduleId]:
+    sources = {key: set(_sources(key, body)) for key, body in objects.items()}
+    while more := {key for key, below in sources.items() if not below.isdisjoint(found)} - found:
+        found = found | more
+    return found
+
+
+def _with_sources(found: set[ScheduleId], objects: _Objects) -> set[ScheduleId]:
+    while more := {each for key in found for each in _sources(key, objects.get(key, {}))} - found:
+        found = found | more
+    return found
+
+
+def _sources(key: ScheduleId, body: Json) -> Iterable[ScheduleId]:
+    if key.kind == FREEZE:
+        return [
+            ScheduleId(key.namespace, CONFIG_MAPS.kind, text_at(each, "name")) for each in entries(body, "configMaps")
+        ]
+    return [ScheduleId(*each) for each in targets_of(Target(*key), body)]
+
+
+def _is_kept(key: ScheduleId, needed: set[ScheduleId]) -> bool:
+    return key in needed or key.kind == GRANTS.kind
+
+
+def _matters(body: Json) -> bool:
+    return body["kind"] == CONFIG_MAPS.kind or group_of(text_at(body, "apiVersion")) == names.PROVIDER_GROUP
+
+
+def _placed(body: Json, namespace: str) -> Json:
+    metadata = mapping_at(body, "metadata")
+    return {**body, "metadata": {**metadata, "namespace": metadata.get("namespace") or namespace}}
+
+
+def _id(body: Json) -> ScheduleId:
+    return ScheduleId(text_at(body, "metadata", "namespace"), body["kind"], text_at(body, "metadata", "name"))
+
+
+def _content(body: Json) -> list[object]:
+    return [body.get(field) for field in _CONTENT]
