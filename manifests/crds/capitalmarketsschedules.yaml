@@ -649,7 +649,8 @@ spec:
                     ]([01][0-9]|2[0-3]):[0-5][0-9]:[0-5][0-9]([.][0-9]{1,9})?(Z|[+-]([01][0-9]|2[0-3]):[0-5][0-9])$')
               leadTime:
                 description: 'Time by which each session opens earlier, so that machines are up in time: a duration
-                  such as 90m or 1h30m, at most 168h.'
+                  such as 90m or 1h30m, at most 168h. Without it, a composite that has the market under not closes
+                  15 minutes before each session.'
                 type: string
                 maxLength: 32
                 x-kubernetes-validations:

@@ -105,7 +105,8 @@ spec:
                 - name
                 x-kubernetes-list-type: map
               not:
-                description: Schedules of which none may be active.
+                description: Schedules of which none may be active. A market without leadTime counts from 15 minutes
+                  before it opens.
                 type: array
                 items:
                   description: Another schedule of the namespace.

@@ -118,7 +118,8 @@ spec:
                     \u03BC]s|[.][0-9]+([nu\xB5\u03BCm]?s|m|h))+)$') || duration(self) >= duration('5s')"
               onEmpty:
                 description: 'The meaning of an empty result. Hold: Ready is False and machines stay as they are.
-                  Inactive, Active: as a value beyond that threshold.'
+                  Inactive, Active: as a value beyond that threshold, also while the result is empty because an
+                  exporter or a store is down.'
                 type: string
                 default: Hold
                 enum:

@@ -52,10 +52,9 @@ def timeline(
     exchange_data: str | None,
 ) -> None:
     """Show when a schedule is active over a period."""
-    _check_source(target, filenames, name, with_diff=diff and any((target, name, png, ics, samples)))
+    _check_source(target, filenames, name)
     zone = cluster.zone.name if cluster.zone else None
-    if png == ics == "-":
-        raise ConfigError("--png - and --ics - both write to standard output: name a file for one of them")
+    _check_outputs(png, ics, misused_diff=diff and any((target, name, png, ics, samples)))
     exchanges, recordings = read_catalog(exchange_data), read_samples(samples)
     own = load_providers(provider)
     # Only the log has the text of a provider's error, and by default it would mix with the output.
@@ -106,10 +105,14 @@ def timeline(
             click.echo(f"\n{text}" if number else text, nl=False, color=colours())
 
 
-def _check_source(target: str | None, filenames: tuple[str, ...], name: str | None, *, with_diff: bool) -> None:
-    """:param with_diff: ``--diff`` is given with something that it has no use for."""
-    if with_diff:
+def _check_outputs(png: str | None, ics: str | None, *, misused_diff: bool) -> None:
+    if png == ics == "-":
+        raise ConfigError("--png - and --ics - both write to standard output: name a file for one of them")
+    if misused_diff:
         raise ConfigError("--diff compares files with the cluster; leave out a name, --png, --ics and --samples")
+
+
+def _check_source(target: str | None, filenames: tuple[str, ...], name: str | None) -> None:
     if target is not None and target.endswith((".yaml", ".yml", ".json", ".ics")):
         raise ConfigError(f"{target} looks like a file; write -f {target}")
     if (target is not None) == bool(filenames):
