@@ -32,6 +32,7 @@ from fivespot.forecast.simulate import Simulation, prepare
 from fivespot.providers.capitalmarkets.spec import CALENDAR_ENDING
 from fivespot.providers.evaluator import Evaluator
 from fivespot.providers.sdk import EventNote
+from fivespot.providers.sdk.status import SPEC_WARNINGS
 from fivespot.runtime import ConfigError
 from fivespot.runtime.objects import rfc3339
 from fivespot.schedule import Zone
@@ -220,6 +221,10 @@ class TimelineReport:
         notes = (*forecast.notes, *self._notes_of_members())
         if warnings := [note.message for note in notes if note.reason == MEMBER_WARNINGS]:
             found["memberWarnings"] = warnings
+        if advice := [
+            note.message for note in self._simulation.notes(schedule, period) if note.reason == SPEC_WARNINGS
+        ]:
+            found["specWarnings"] = advice
         if self._assumptions:
             found["assumed"] = [each.to_json() for each in self._assumptions]
         if forecast.horizon is not None and forecast.horizon < period.end:

@@ -68,9 +68,13 @@ def test_another_verdict_is_named_with_the_schedules_that_follow_it(rig):
 def test_another_close_is_named(rig):
     opens = now(rig).replace(minute=0, second=0, microsecond=0) + timedelta(days=2)
     add(rig, MARKET, "market", {"specialSessions": [{"date": f"{opens:%F}", "start": f"{opens:%R}", "end": "24:00"}]})
-    for name, close in (("later", opens + timedelta(hours=1)), ("same", opens)):
+    for name, close in (
+        ("later", opens + timedelta(hours=1)),
+        ("exact", opens),
+        ("same", opens - timedelta(minutes=15)),
+    ):
         add(rig, COMPOSITE, name, NOT_MARKET | {"lagTime": "1h"}, active=True, nextTransitionTime=rfc3339(close))
-    assert named(rig) == ["later"]
+    assert named(rig) == ["exact", "later"]
 
 
 def test_a_schedule_that_would_give_a_verdict_is_named_unless_the_managers_rights_prevent_one(rig):
