@@ -248,8 +248,9 @@ def test_exchanges_and_freezes_keep_their_instants_behind_a_mirror_and_a_negatio
     objects = [source, grant(source, "default"), image, composite("it", none=[image], leadTime="10m")]
     found = timeline(tmp_path, objects, "--from", golden["from"], "--to", golden["to"])
     lead = timedelta(minutes=0 if source["kind"] == "CapitalMarketsSchedule" else 10)  # it stops at a session
+    margin = timedelta(minutes=15 if source["kind"] == "CapitalMarketsSchedule" else 0)
     assert [(datetime.fromisoformat(each["at"]), each["active"]) for each in found["transitions"]] == [
-        (datetime.fromisoformat(each["at"]) - (timedelta() if each["active"] else lead), not each["active"])
+        (datetime.fromisoformat(each["at"]) - (margin if each["active"] else lead), not each["active"])
         for each in golden["transitions"]
     ]
 
