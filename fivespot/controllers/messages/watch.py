@@ -16,7 +16,7 @@ from .settings import MessageSettings
 
 
 class FleetWatch:
-    """A watch on all ScheduledMachines and ScheduledCapacities, for one term of leadership."""
+    """A watch on all ScheduledMachines and ScheduledCapacities, for as long as a replica has one role."""
 
     def __init__(self, cache: Cache, settings: MessageSettings) -> None:
         self._settings = settings
@@ -46,6 +46,11 @@ class FleetWatch:
         fleet = Fleet(servers, readable, index, unconfirmed_addresses, self._just_deleted, pools)
         self._just_deleted = {}
         return fleet
+
+    @property
+    def works(self) -> bool:
+        """Whether the ScheduledMachines of at least one namespace are current."""
+        return any(each.synced and each.error_since is None for each in self._informer.statuses())
 
     @property
     def error(self) -> str:

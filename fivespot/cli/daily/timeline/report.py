@@ -16,7 +16,7 @@ from msgspec import structs
 from fivespot._extras import require_modules
 from fivespot.cli.shared.zones import in_zone
 from fivespot.contract.warnings import MEMBER_WARNINGS
-from fivespot.forecast.forecast import Forecast, HorizonReached, Period
+from fivespot.forecast.forecast import Forecast, HorizonReached, Interval, Period
 from fivespot.forecast.margins import margins, without_margins
 from fivespot.forecast.overridden import NOT_OVERRIDDEN, overridden_times, without_overrides
 from fivespot.forecast.samples import Recording
@@ -32,6 +32,7 @@ from fivespot.forecast.simulate import Simulation, prepare
 from fivespot.providers.capitalmarkets.spec import CALENDAR_ENDING
 from fivespot.providers.evaluator import Evaluator
 from fivespot.providers.sdk import EventNote
+from fivespot.providers.sdk.status import SPEC_WARNINGS
 from fivespot.runtime import ConfigError
 from fivespot.runtime.objects import rfc3339
 from fivespot.schedule import Zone
@@ -114,6 +115,12 @@ def _simulation(
     except HorizonReached as reached:
         return _simulation(inputs, schedule, reached.horizon - timedelta(seconds=1), assumptions)
     return simulation
+
+
+def active_times(inputs: TimelineInputs, schedule: Schedule, period: Period) -> list[Interval]:
+    """Return the times at which a schedule is active, or may be. Raises as :class:`TimelineReport`."""
+    assumptions = assumptions_for(schedule, inputs.schedules, inputs.is_predictable)
+    return _simulation(inputs, schedule, period.start, assumptions).forecast(schedule).active_times(period)
 
 
 class TimelineReport:
@@ -220,6 +227,10 @@ class TimelineReport:
         notes = (*forecast.notes, *self._notes_of_members())
         if warnings := [note.message for note in notes if note.reason == MEMBER_WARNINGS]:
             found["memberWarnings"] = warnings
+        if advice := [
+            note.message for note in self._simulation.notes(schedule, period) if note.reason == SPEC_WARNINGS
+        ]:
+            found["specWarnings"] = advice
         if self._assumptions:
             found["assumed"] = [each.to_json() for each in self._assumptions]
         if forecast.horizon is not None and forecast.horizon < period.end:
