@@ -6,7 +6,7 @@ Schedule turns inactive, it deletes them by uid and patches the status again. Pa
 
 Every program caches Servers and Schedules without managedFields. It limits no rate, elects no leader and serves no
 metrics. All verify the server's certificate and use one ServiceAccount. Only the program that applies and prunes its
-children caches them too, and records an Event for each deletion.
+children caches them too, and records an Event for each run that deletes some.
 """
 
 from __future__ import annotations

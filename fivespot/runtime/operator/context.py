@@ -58,6 +58,7 @@ class ReconcileContext:
         self._outdated: StaleReadError | None = None
         self._warnings: dict[Topic, str] = {}
         self._removed: set[str] = set()  # condition types
+        self._children_complete = False
         self._memory = shared.records.of(obj)  # in-memory state that lasts between reconciliations
         shared.dependencies.forget(self.key)
         self._memory.selections.clear()
@@ -157,6 +158,13 @@ class ReconcileContext:
         if kept_keys:
             self._warn_until_chosen(Topic("SecretKeysKept", resource, key), kept_keys_message(key, kept_keys))
         return current
+
+    def children_complete(self) -> None:
+        """Say that this run reaches every child that the object should have, so that the others are pruned.
+
+        Without it, a run prunes nothing if it states a Ready other than True, or applies nothing and returns None.
+        """
+        self._children_complete = True
 
     def remove_condition(self, type: str) -> None:
         """Remove the condition of that type when the status is written, unless the returned status sets it."""

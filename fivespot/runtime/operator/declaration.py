@@ -78,8 +78,9 @@ def controller_for(
         ``context.get`` finds any of them.
     :param prune: kinds in ``owns`` whose children are deleted when ``reconcile`` returns without having applied them,
         created them or read them by name. Only those are deleted that this controller made while it pruned their kind.
-        If the model has a ``Status``, a run that applies nothing and returns None prunes nothing. A child that stays
-        for that reason, or is only read, causes a Warning. To end a run elsewhere, raise :class:`TemporaryError`.
+        A run that states a Ready other than True prunes only if it calls ``context.children_complete()``. If the model
+        has a ``Status``, the same holds for a run that applies nothing and returns None. A child that stays for these
+        reasons, or is only read, causes a Warning. To end a run elsewhere, raise :class:`TemporaryError`.
     :param adopt: kinds in ``owns`` for which ``context.apply`` takes over an object of the child's name that has no
         controller, as after a restore. Whoever may create an owner can then have such an object changed and deleted.
         If an earlier read missed that object, its content is left unchanged and the owner is requeued to read it.

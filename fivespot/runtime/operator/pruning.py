@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterator, Sequence
 from contextlib import suppress
 from typing import Final
 
@@ -11,6 +12,7 @@ from fivespot.runtime._redaction import names_only
 from fivespot.runtime.errors import ConflictError
 from fivespot.runtime.objects import Object, Resource
 from fivespot.runtime.telemetry import ObjectRef
+from fivespot.runtime.telemetry.correlation import NOTE_BYTES
 
 from .children import is_marked
 from .context import ReconcileContext
@@ -25,48 +27,89 @@ _SKIPPED: Final = (
     "the run applied nothing and returned None. To have it deleted, return a status. To keep it without this warning, "
     "raise TemporaryError instead of returning"
 )
+_UNREADY: Final = (
+    "the run stated that the object is not Ready, so it may have ended before it reached this child. If the run does "
+    "reach every child that it wants, have it call context.children_complete(). To keep the child without this "
+    "warning, raise TemporaryError instead of returning"
+)
+_DELETING: Final = "deleting what the run did not apply, create or read by name: "
 
 _log = structlog.get_logger(__name__)
 
 
-async def prune_children(shared: Shared, context: ReconcileContext, *, withheld_status: bool) -> None:
+async def prune_children(shared: Shared, context: ReconcileContext, *, withheld_status: bool, unready: bool) -> None:
     """Delete the children that a finished reconciliation has not applied, created or read by name.
 
     Only children with this controller's ``fivespot/pruned-by`` annotation are deleted.
 
     :param withheld_status: the function could have returned a status, and returned None.
+    :param unready: the function has stated a Ready other than True.
     """
-    # A bare `return` before the first child is how a function skips an object, not how it asks for no children.
-    skipped = withheld_status and not context._wanted
-    for resource in shared.prune:
-        for child in context.owned(resource):
-            if child.head.deleting or (resource, child.key) in context._wanted:
-                continue
-            if not is_marked(child, shared.name):
-                continue
-            is_read = (resource, child.key) in context._read
-            if is_read or skipped:
-                message = f"{resource.kind} {child.key} is not pruned, because {_ONLY_READ if is_read else _SKIPPED}"
+    doubt = _doubt(context, withheld_status=withheld_status, unready=unready)
+    deleted: list[tuple[Resource, Object]] = []
+    try:
+        for resource, child in _unwanted(shared, context):
+            if why := _ONLY_READ if (resource, child.key) in context._read else doubt:
+                message = f"{resource.kind} {child.key} is not pruned, because {why}"
                 context._warn_until_chosen(Topic("ChildKept", resource, child.key), message)
                 continue
             current = shared.objects.get(context.key)
             if current is None or current.head.generation != context.object.head.generation:
                 return  # the new spec may need the child, and is reconciled next
             # First, because a deletion may take effect although its response is lost or the run is cancelled.
-            _record_deletion(shared, context.object, resource, child)
+            deleted.append((resource, child))
+            with names_only():
+                _log.info("pruning a child", kind=resource.kind, child=str(child.key), uid=child.head.uid)
             # The preconditions ensure that the child is still ours. A conflicting change requeues the owner.
             with suppress(ConflictError):
                 await context.client.delete(resource, child.key, uid=child.head.uid, version=child.head.version)
+    finally:
+        if deleted:
+            _record_deletions(shared, context.object, deleted)
+
+
+def _doubt(context: ReconcileContext, *, withheld_status: bool, unready: bool) -> str:
+    """Say why the run may have ended before it reached all of its children; "" if nothing suggests that."""
+    if context._children_complete:
+        return ""
+    if unready:
+        return _UNREADY
+    # A bare `return` before the first child is how a function skips an object, not how it asks for no children.
+    return _SKIPPED if withheld_status and not context._wanted else ""
+
+
+def _unwanted(shared: Shared, context: ReconcileContext) -> Iterator[tuple[Resource, Object]]:
+    """Yield the children that this controller may prune, and that the run has neither applied nor created."""
+    for resource in shared.prune:
+        for child in context.owned(resource):
+            is_wanted = (resource, child.key) in context._wanted
+            if not is_wanted and not child.head.deleting and is_marked(child, shared.name):
+                yield resource, child
 
 
 @names_only()
-def _record_deletion(shared: Shared, owner: Object, resource: Resource, child: Object) -> None:
-    _log.info("pruning a child", kind=resource.kind, child=str(child.key), uid=child.head.uid)
-    shared.manager.events.event(
-        ObjectRef.of(shared.resource, owner),
-        type="Normal",
-        reason="Pruning",
-        message=f"deleting {resource.kind} {child.key}: the run did not apply it, create it or read it by name",
-        once=f"prune {child.head.uid} {child.head.version}",
-        limited=False,
-    )
+def _record_deletions(shared: Shared, owner: Object, deleted: Sequence[tuple[Resource, Object]]) -> None:
+    """Record one Event that names the children, and further ones only for names that do not fit into it."""
+    for names, versions in _batches(deleted):
+        shared.manager.events.event(
+            ObjectRef.of(shared.resource, owner),
+            type="Normal",
+            reason="Pruning",
+            message=_DELETING + names,
+            once=f"prune{versions}",
+            limited=False,
+        )
+
+
+def _batches(deleted: Sequence[tuple[Resource, Object]]) -> Iterator[tuple[str, str]]:
+    """Yield lists such as ``Secret a/b, a/c; Service a/b`` that fit an Event, each with its uids and versions."""
+    names, versions, kind = "", "", ""
+    for resource, child in deleted:
+        key, named = str(child.key), f"{resource.kind} {child.key}"
+        longer = f"{names}, {key}" if resource.kind == kind else f"{names}; {named}"
+        if names and len(f"{_DELETING}{longer}".encode()) > NOTE_BYTES:
+            yield names, versions
+            names, versions = "", ""
+        names, kind = longer if names else named, resource.kind
+        versions += f" {child.head.uid} {child.head.version}"
+    yield names, versions

@@ -7,7 +7,7 @@ it is kept for the next run if the server fails, and fields that the server drop
 
 from __future__ import annotations
 
-from collections.abc import Awaitable, Callable
+from collections.abc import Awaitable, Callable, Mapping
 from functools import partial
 from typing import TYPE_CHECKING, Any, Final
 
@@ -23,12 +23,13 @@ from fivespot.runtime.errors import (
     TransportError,
     UnauthorizedError,
 )
-from fivespot.runtime.objects import Condition, Object, merge_diff
+from fivespot.runtime.objects import Condition, Object, find_condition, merge_diff
 from fivespot.runtime.objects.models import encode_merge, fields_of
 
 from .children import ATTEMPTS, read_current
 from .context import ReconcileContext
 from .reports import (
+    as_json,
     as_status,
     dropped_fields,
     next_status,
@@ -70,6 +71,19 @@ class Reporter:
         written = writes.statuses.get(self._context.key) if writes is not None else None
         self._function_wrote_status = written == self._shared.resource
         return status if self._status is None else as_status(status, self._status)
+
+    def states_unready(self, result: Any) -> bool:
+        """Whether the function has stated a Ready other than True, in its result or by a write of its own."""
+        if self._status is not None and (stated := stated_ready(result)) is not None:
+            return stated.status != "True"
+        ready = None if self._status is not None or result is None else _ready_in(as_json(result))
+        read, writes = self._context.object, run_writes.get()
+        written = () if writes is None else (writes.statuses.get(read.key), writes.restated.get(read.key))
+        if ready is None and self._shared.resource in written:
+            ready = _ready_in(stored_status(self._shared.objects.get(read.key) or read))
+            if self._status is not None and ready == _ready_in(stored_status(read)):
+                return False  # the runtime's own report of an earlier run
+        return ready is not None and ready.get("status") != "True"
 
     async def write(
         self, result: Any, ready: Condition | None, *, overrule: bool = False, attempts: int = ATTEMPTS
@@ -178,3 +192,7 @@ class Reporter:
                 current = await read_current(self._context.client, self._shared.resource, read.key)
             else:
                 return
+
+
+def _ready_in(status: Mapping[str, Any]) -> Mapping[str, Any] | None:
+    return find_condition(status.get("conditions"), "Ready")

@@ -32,11 +32,17 @@ class _Stored(msgspec.Struct):
 
 _RUNTIME_FIELDS: Final = frozenset({"observedGeneration", "conditions"})
 _stored: Final = msgspec.json.Decoder(_Stored)
+_mapping: Final = msgspec.json.Decoder(dict[str, Any])
 
 
 def stored_status(obj: Object) -> dict[str, Any]:
     """Return the status of an object; empty if it has none."""
     return obj.decode_as(_stored).status or {}
+
+
+def as_json(status: object) -> dict[str, Any]:
+    """Return a status, which may be or hold models, as plain JSON."""
+    return _mapping.decode(encode_json(status))
 
 
 def status_model(model: type) -> type[Status] | None:

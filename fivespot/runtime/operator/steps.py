@@ -211,7 +211,8 @@ class _Run(Generic[T]):
             self._raise_if_interrupted()
             if self._shared.prune:
                 withheld_status = declared.status is not None and returned is None
-                await prune_children(self._shared, context, withheld_status=withheld_status)
+                unready = self._reporter.states_unready(result)
+                await prune_children(self._shared, context, withheld_status=withheld_status, unready=unready)
         except FivespotError as error:
             # The result may be the only record of what the run did.
             self._reported_error = error

@@ -23,7 +23,7 @@ from fivespot.runtime.objects import Head, Object, Resource, replace, rfc3339_mi
 
 EventType = Literal["Normal", "Warning"]
 
-_NOTE_BYTES = 1024
+NOTE_BYTES = 1024
 _WORD = 128
 """Longest note, and longest reason, action and instance, that the API server accepts (validation of events.k8s.io)."""
 
@@ -158,7 +158,7 @@ class EventRecord(msgspec.Struct, eq=False):
             "type": event.type,
             "reason": _cut(event.reason, _WORD),
             "action": _cut(event.action, _WORD),
-            "note": _cut(event.message, _NOTE_BYTES),
+            "note": _cut(event.message, NOTE_BYTES),
             "regarding": {
                 "apiVersion": regarding.api_version,
                 "kind": regarding.kind,

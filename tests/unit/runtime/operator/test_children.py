@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import re
 from contextlib import suppress
 
 import pytest
@@ -207,8 +208,9 @@ def test_a_declaration_that_cannot_work_is_refused(options) -> None:
 
 
 @pytest.mark.parametrize("responses_lost", [False, True])
-async def test_each_of_many_pruned_children_has_its_event(cluster, responses_lost) -> None:
-    words = [f"word{number}" for number in range(40)]
+@pytest.mark.parametrize(("count", "events"), [(40, 1), (100, 2)])
+async def test_events_name_every_pruned_child(cluster, count, events, responses_lost) -> None:
+    words = [f"word{number}" for number in range(count)]
     await edit(cluster, " ".join(words))
     if responses_lost:
         cluster.faults.add(Rule(Reset(after=True), verb="delete", times=8))
@@ -217,7 +219,8 @@ async def test_each_of_many_pruned_children_has_its_event(cluster, responses_los
         await edit(cluster, "")
         await asyncio.sleep(60)
     notes = await event_notes(cluster.client, "Pruning")
-    assert [word for word in words if not any(f"default/{word}:" in note for note in notes)] == []
+    assert set(re.findall(r"default/(\w+)", " ".join(notes))) == set(words)
+    assert responses_lost or len(notes) == events
 
 
 async def test_a_users_object_of_a_selected_kind_is_found_by_name_if_the_kind_is_read_too(cluster) -> None:

@@ -8,6 +8,7 @@ from __future__ import annotations
 import asyncio
 import os
 import random
+import re
 from contextlib import suppress
 from dataclasses import dataclass
 
@@ -139,7 +140,7 @@ async def test_it_rests_or_is_named_and_prunes_nothing_silently(fivespot_cluster
         # Before the server forgets the first events.
         recorded = await event_notes(cluster.client, "Pruning")
         for child in CHILDREN:
-            assert sum(f"default/{child}:" in note for note in recorded) == deletions.count((child, False))
+            assert re.findall(r"default/([\w-]+)", " ".join(recorded)).count(child) == deletions.count((child, False))
         before = len(reconciler.runs)
         await asyncio.sleep(OBSERVED)
     late_runs = len(reconciler.runs) - before

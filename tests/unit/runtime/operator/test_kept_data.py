@@ -9,7 +9,7 @@ from datetime import datetime, timedelta
 import pytest
 from structlog.testing import capture_logs
 
-from fivespot.runtime import AlreadyExistsError, Key, merge_patch
+from fivespot.runtime import AlreadyExistsError, Condition, Key, merge_patch
 from fivespot.runtime.operator import controller_for
 from fivespot.runtime.resources import CONFIG_MAPS, SECRETS, SERVICES
 from fivespot.runtime.telemetry.events import EVENTS
@@ -112,6 +112,58 @@ async def test_a_bare_return_keeps_every_child_until_a_status_is_returned(cluste
     async with cluster.manager(returning(programs.WikiStatus()), strict=True):
         assert not await warnings_hours_later(cluster)
     assert not await children()
+
+
+async def return_unready(wiki, context, status):
+    return programs.WikiStatus(conditions=[Condition("Ready", status, "SecretMissing")])
+
+
+async def assign_unready(wiki, context, status):
+    wiki.status.conditions.append(Condition("Ready", status, "SecretMissing"))
+
+
+async def return_unready_mapping(wiki, context, status):
+    ready = {"type": "Ready", "status": status, "reason": "SecretMissing", "message": ""}
+    return {"conditions": [ready | {"lastTransitionTime": "2027-01-01T00:00:00Z"} if type(wiki) is dict else ready]}
+
+
+async def write_unready(wiki, context, status):
+    await context.client.patch_status(WIKIS, context.object, await return_unready_mapping({}, context, status))
+
+
+@pytest.mark.parametrize("status", ["False", "Unknown"])
+@pytest.mark.parametrize(
+    ("model", "state"),
+    [
+        (Wiki, return_unready),
+        (Wiki, assign_unready),
+        (Wiki, return_unready_mapping),
+        (Wiki, write_unready),
+        (dict, return_unready_mapping),
+        (dict, write_unready),
+    ],
+)
+async def test_a_run_that_is_not_ready_prunes_only_if_its_children_are_complete(cluster, model, state, status) -> None:
+    def declared(*, complete):
+        async def reconcile(wiki, context):
+            context.requeue_after = 600
+            await context.apply(SERVICES, programs.BALANCER)
+            if context.object.read(Wiki).spec.public:
+                await context.apply(CONFIG_MAPS, {})
+                return None
+            if complete:
+                context.children_complete()
+            return await state(wiki, context, status)
+
+        return controller_for(WIKIS, model, reconcile, owns=[SERVICES, CONFIG_MAPS], prune=[CONFIG_MAPS])
+
+    async with cluster.manager(declared(complete=False)):
+        await edit(cluster, public=False)
+        assert "context.children_complete()" in (await warnings_hours_later(cluster))["ChildKept"]
+        assert await cluster.client.list(CONFIG_MAPS, "default")
+    async with cluster.manager(declared(complete=True)):
+        assert not await warnings_hours_later(cluster)
+    assert not await cluster.client.list(CONFIG_MAPS, "default")
 
 
 async def test_a_function_that_has_no_status_to_return_prunes_its_last_child(cluster) -> None:
