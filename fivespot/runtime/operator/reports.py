@@ -30,7 +30,7 @@ class _Stored(msgspec.Struct):
     status: dict[str, Any] | None = None
 
 
-_RUNTIME_FIELDS: Final = frozenset({"observedGeneration", "conditions"})
+RUNTIME_FIELDS: Final = frozenset({"observedGeneration", "conditions"})
 _stored: Final = msgspec.json.Decoder(_Stored)
 _mapping: Final = msgspec.json.Decoder(dict[str, Any])
 
@@ -96,11 +96,11 @@ def read_object(obj: Object, model: type[T]) -> tuple[T, list[str]]:
 
 def assigned_status(typed: object, obj: Object, model: type[Any]) -> Any:
     """Return the status of ``typed``, the parsed ``obj``, if the user's function has modified it; otherwise None."""
-    status = _status_of(typed)
+    status = status_of(typed)
     reading = reading_of(typed)
     if status is None or (reading is not None and is_untouched(status, reading.members.get("status"))):
         return None
-    stored = _status_of(read_object(obj, model)[0])
+    stored = status_of(read_object(obj, model)[0])
     if hasattr(status, "model_fields_set") and type(status) is type(stored):
         # The function has not finished, so fields that it omits keep their stored values, such as the id of an order.
         assigned = {*status.model_fields_set, *status.model_dump(exclude_defaults=True, by_alias=False)}
@@ -111,7 +111,8 @@ def assigned_status(typed: object, obj: Object, model: type[Any]) -> Any:
     return None if status == stored else status
 
 
-def _status_of(typed: object) -> Any:
+def status_of(typed: object) -> Any:
+    """Return the status of a parsed object; None if it has none."""
     return typed.get("status") if isinstance(typed, Mapping) else getattr(typed, "status", None)
 
 
@@ -148,7 +149,7 @@ def dropped_fields(sent: Mapping[str, Any], response: Object) -> list[str]:
 
     Empty values do not count, because built-in kinds leave them out. Neither do the fields that the runtime adds.
     """
-    fields = {name: value for name, value in sent.items() if name not in _RUNTIME_FIELDS}
+    fields = {name: value for name, value in sent.items() if name not in RUNTIME_FIELDS}
     return list(_dropped_below("status", fields, stored_status(response))) if fields else []
 
 

@@ -77,7 +77,7 @@ class Memory:
     :param interval: the ``requeue_after`` of the last successful reconciliation.
     :param ready: the Ready condition that this controller last computed.
     :param unwritten: a status to write before the function is called again.
-    :param halted_generation: a generation that is not reconciled again, because the server drops fields of its status.
+    :param halted_generation: a generation that is not reconciled again, because fields of its status would be lost.
     """
 
     applied: dict[tuple[Resource, Key], Applied] = field(default_factory=dict)

@@ -12,7 +12,7 @@ import inspect
 from collections.abc import Awaitable, Callable
 from contextlib import suppress
 from dataclasses import dataclass
-from typing import TYPE_CHECKING, Any, Final, Generic, TypeVar
+from typing import TYPE_CHECKING, Any, Final, Generic, NoReturn, TypeVar
 
 import structlog
 
@@ -35,11 +35,12 @@ from fivespot.runtime.objects import Condition, Key, Object, find_condition
 from fivespot.runtime.objects.models import Body
 from fivespot.runtime.reconcile import DONE, Result, ensure_finalizer, remove_finalizer
 
+from .assignments import merged_patch, merged_status
 from .children import ATTEMPTS
 from .context import ReconcileContext
 from .pruning import prune_children
 from .reporter import PASSING_ERRORS, Reporter
-from .reports import assigned_status, read_object, stored_status
+from .reports import assigned_status, read_object, status_of, stored_status
 from .shared import Memory, Shared, Unwritten
 
 if TYPE_CHECKING:
@@ -205,9 +206,11 @@ class _Run(Generic[T]):
                 return
             typed = read_object(context.object, declared.model)[0]
         returned = await self._call("reconcile", declared.reconcile, typed)
-        result = self._take_assigned() if returned is None else self._reporter.as_result(returned)
+        result, omitted = (self._take_assigned(), []) if returned is None else self._with_assigned(returned)
         self._given = None
         try:
+            if omitted:
+                self._refuse_omission(omitted)
             self._raise_if_interrupted()
             if self._shared.prune:
                 withheld_status = declared.status is not None and returned is None
@@ -288,6 +291,27 @@ class _Run(Generic[T]):
         given, self._given = self._given, None
         status = None if given is None else assigned_status(given, self._context.object, self._declared.model)
         return None if status is None else self._reporter.as_result(status)
+
+    def _with_assigned(self, returned: Any) -> tuple[Any, list[str]]:
+        """Return the function's result with what it has also assigned, and the assignments that the result would undo."""
+        result, obj, model = self._reporter.as_result(returned), self._context.object, self._declared.model
+        if returned is status_of(self._given) or (assigned := assigned_status(self._given, obj, model)) is None:
+            return result, []
+        stored = status_of(read_object(obj, model)[0])
+        if self._declared.status is None:
+            return merged_patch(result, assigned, stored), []
+        merged, omitted = merged_status(result, assigned, stored)
+        return (self._reporter.as_result(merged) if omitted else result), omitted
+
+    def _refuse_omission(self, omitted: list[str]) -> NoReturn:
+        """End the runs of this generation: the next would clear those fields, and the one after it repeat the work."""
+        self._memory.halted_generation = self._context.object.head.generation
+        message = (
+            f"reconcile assigned {', '.join(omitted)} and returned a status without it. Return the object's own status, "
+            "or state it in the returned one too, and restart the operator"
+        )
+        self._shared.warn(self._context.object, "ReconcileFailed", message)
+        raise TerminalError(message)
 
     async def _wait(self, waiting: TemporaryError, reason: str, failure: str) -> Result:
         """Report why the function waits, and have it run again after its delay."""

@@ -109,6 +109,94 @@ async def test_what_was_assigned_is_written_however_the_run_ends(cluster, ending
     assert ready(status)[0] == str(ending in {"None", "the status"})
 
 
+def returning(result):
+    async def end(note, context):
+        await context.apply(CONFIG_MAPS, {})
+        return result(note)
+
+    return end
+
+
+@pytest.mark.parametrize("result", [lambda note: NoteStatus(text_length=3), lambda note: {"textLength": 3}])
+@pytest.mark.parametrize("failed_writes", [0, 9])
+async def test_a_result_that_omits_an_assigned_field_is_refused_and_loses_nothing(cluster, result, failed_writes):
+    made = []
+    if failed_writes:
+        fail_writes(cluster, Fail(500), failed_writes)
+    async with cluster.manager(ordering(made, returning(result))):
+        for value in "abc":
+            await asyncio.sleep(200)
+            await cluster.client.patch(CONFIG_MAPS, A, merge_patch({"data": {"edit": value}}))
+        status = await status_in(cluster, 60)
+    assert (made, status["phase"], status["textLength"]) == (["vm-0"], "vm-0", 3)
+    assert "status.phase" in (await event_notes(cluster.client, "ReconcileFailed"))[0]
+    assert failed_writes or ready(status)[:2] == ("False", "ReconcileFailed")
+
+
+@pytest.mark.parametrize(
+    ("result", "phase"),
+    [
+        (lambda note: NoteStatus(phase=note.status.phase), "vm-0"),
+        (lambda note: note.status.model_copy(update={"text_length": 3}), "vm-0"),
+        (lambda note: NoteStatus(phase="done"), "done"),
+        (lambda note: NoteStatus(phase=None), None),
+    ],
+)
+async def test_a_result_that_states_an_assigned_field_counts(cluster, result, phase) -> None:
+    async with cluster.manager(ordering([], returning(result))):
+        status = await status_in(cluster, 30)
+    assert (status.get("phase"), ready(status)[0]) == (phase, "True")
+
+
+async def test_a_result_that_omits_an_assigned_condition_is_refused(cluster) -> None:
+    def reconcile(note, context):
+        note.status.conditions.append(Condition("Printed", "True", "Done"))
+        return NoteStatus(conditions=[Condition("Bound", "True", "Done")])
+
+    async with cluster.manager(controller_for(NOTES, Note, reconcile)):
+        status = await status_in(cluster, 5)
+    assert {each["type"] for each in status["conditions"]} == {"Ready", "Printed", "Bound"}
+    assert (ready(status)[0], "Printed" in ready(status)[2]) == ("False", True)
+
+
+async def test_a_result_that_omits_an_assigned_field_of_a_part_is_refused(fivespot_cluster) -> None:
+    class Printer(Model):
+        job: str = ""
+        tray: str = ""
+
+    class PrintStatus(NoteStatus):
+        printer: Printer = Printer()
+
+    class Printed(Note):
+        status: PrintStatus = PrintStatus()
+
+    def reconcile(note, context):
+        note.status.printer.job = "17"
+        return PrintStatus(printer=Printer(tray="A4"))
+
+    cluster = fivespot_cluster
+    await cluster.install(crd(group=NOTES.group, kind="Note", plural="notes", versions=[CrdVersion("v1", Printed)]))
+    await cluster.client.apply(NOTES, A, {"spec": {}})
+    async with cluster.manager(controller_for(NOTES, Printed, reconcile)):
+        status = await status_in(cluster, 5)
+    assert (status["printer"], "status.printer.job" in ready(status)[2]) == ({"job": "17", "tray": "A4"}, True)
+
+
+async def test_without_a_status_model_the_assignments_and_the_result_are_merged(cluster) -> None:
+    made = []
+
+    def reconcile(note, context):
+        context.requeue_after = 60
+        if "phase" not in note.setdefault("status", {}):
+            made.append(f"vm-{len(made)}")
+            note["status"]["phase"] = made[-1]
+        return {"textLength": 3}
+
+    async with cluster.manager(controller_for(NOTES, dict, reconcile), strict=True):
+        status = await status_in(cluster, 600)
+    assert (made, status["phase"], status["textLength"]) == (["vm-0"], "vm-0", 3)
+
+
 @pytest.mark.parametrize("settings", [None, ELECTED], ids=["alone", "elected"])
 async def test_what_was_assigned_outlasts_a_restart_during_the_run(cluster, settings) -> None:
     made = []
