@@ -66,15 +66,13 @@ class ReconcileContext:
         self._previous_applies, self._memory.applied = self._memory.applied, {}
 
     def get(self, resource: Resource, key: Key) -> Object | None:
-        """Return a cached object of a kind in ``reads`` or ``owns``, or None. A child read this way is not pruned."""
-        informer = self._informer(resource, self._shared.readable_by_name, "reads")
+        """Return a cached object of a kind in ``reads`` or ``owns``, or None. A child read this way is not pruned.
+
+        :raises ValueError: the operator does not watch that namespace, so it cannot tell whether the object exists.
+        """
         key = key if resource.namespaced else Key("", key.name)
-        self._read.add((resource, key))
-        self._shared.dependencies.add(self.key, Dependency(resource.group_kind, key))
-        found = informer.get(key)
-        if found is None:
-            self._not_found.add((resource, key))
-        return found
+        self._require_watched(resource, key.namespace)
+        return self._get(resource, key)
 
     def list(
         self, resource: Resource, namespace: str | None = None, *, labels: Mapping[str, str] | None = None
@@ -82,7 +80,8 @@ class ReconcileContext:
         """Return the objects of a kind in ``reads`` or ``owns`` that have these labels, in one namespace or in all.
 
         :param namespace: usually ``context.key.namespace``, or "" for all. It is required if both that kind and the
-            reconciled object have namespaces.
+            reconciled object have namespaces. With ``--namespace``, "" means those that the operator watches.
+        :raises ValueError: the operator does not watch that namespace.
         """
         informer = self._informer(resource, self._shared.readable, "reads")
         if not resource.namespaced:
@@ -92,6 +91,7 @@ class ReconcileContext:
                 f"context.list of {resource.qualified} needs a namespace; pass context.key.namespace after the kind, "
                 'or "" to read the objects of all namespaces'
             )
+        self._require_watched(resource, namespace or "")
         selection = Selection(resource.group_kind, namespace or "", frozenset((labels or {}).items()))
         found, dependency = select(informer, selection)
         self._listed_kinds.add(resource)
@@ -175,6 +175,23 @@ class ReconcileContext:
         about = ObjectRef.of(self._shared.resource, self.object)
         self._shared.manager.events.event(about, type=type, reason=reason, message=message)
 
+    def _get(self, resource: Resource, key: Key) -> Object | None:
+        informer = self._informer(resource, self._shared.readable_by_name, "reads")
+        self._read.add((resource, key))
+        self._shared.dependencies.add(self.key, Dependency(resource.group_kind, key))
+        found = informer.get(key)
+        if found is None:
+            self._not_found.add((resource, key))
+        return found
+
+    def _require_watched(self, resource: Resource, namespace: str) -> None:
+        watched = self._shared.manager.settings.namespaces
+        if namespace and watched is not None and namespace not in watched and "" not in watched:
+            raise MisuseError(
+                f"{resource.qualified} of namespace {namespace} cannot be read, because the operator does not watch "
+                f"that namespace; add --namespace {namespace}, or read from the server with context.client"
+            )
+
     async def _apply_new(self, resource: Resource, key: Key, child: Mapping[str, Any]) -> Object | None:
         """Create a child by an apply. Return None if an object has its name."""
         body, _ = await with_kept_keys(self.client, resource, child, None)
@@ -209,7 +226,7 @@ class ReconcileContext:
                 self._abort_after_stale_read(resource, key)
             if is_controlled(adopted, self.object):
                 return await self._apply_or_adopt(resource, key, child, adopted)
-        self.get(resource, key)  # registers a dependency: a change of the conflicting object requeues the owner
+        self._get(resource, key)  # registers a dependency: a change of the conflicting object requeues the owner
         raise name_taken(resource, stored, self._shared.resource, self.object)
 
     async def _bring_into_cache(self, resource: Resource, uncached: Object, child: Mapping[str, Any]) -> None:

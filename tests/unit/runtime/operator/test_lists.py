@@ -8,6 +8,7 @@ from collections import Counter
 import pytest
 
 from fivespot.operator import CONFIG_MAPS, NAMESPACES, Key, controller_for, merge_patch
+from fivespot.runtime.manager import ControllerSettings
 from support.notes import DEFINITION, NOTES, A, Note, NoteStatus, ready, status_in, with_note
 
 
@@ -106,3 +107,24 @@ async def test_a_relabelled_object_keeps_its_place_in_the_list(cluster) -> None:
         assert (await status_in(cluster, 2))["phase"] == "users zones"
         await put(cluster, Key("default", "users"), part="yes", checked="today")
         assert (await status_in(cluster, 2))["phase"] == "users zones"
+
+
+@pytest.mark.parametrize(
+    "read",
+    [
+        lambda context, namespace: context.get(CONFIG_MAPS, Key(namespace, "users")),
+        lambda context, namespace: context.list(CONFIG_MAPS, namespace),
+    ],
+    ids=["get", "list"],
+)
+@pytest.mark.parametrize(("watched", "works"), [(("default",), False), (("default", "other"), True), (("",), True)])
+async def test_a_namespace_that_is_not_watched_does_not_read_as_empty(cluster, read, watched, works) -> None:
+    def reconcile(note, context):
+        assert context.get(NAMESPACES, Key("other", "other"))
+        return NoteStatus(phase=str(bool(read(context, "other"))))
+
+    declared = controller_for(NOTES, Note, reconcile, reads=[CONFIG_MAPS, NAMESPACES])
+    async with cluster.manager(declared, controllers=ControllerSettings(namespaces=watched)):
+        status = await status_in(cluster, 2)
+    assert status.get("phase") == ("True" if works else None)
+    assert works or "--namespace other" in ready(status)[2]
