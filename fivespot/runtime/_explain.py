@@ -2,6 +2,9 @@
 
 from __future__ import annotations
 
+from contextlib import suppress
+from http import HTTPStatus
+from operator import attrgetter
 from typing import Any, Final
 
 from fivespot.runtime._redaction import redact
@@ -31,10 +34,13 @@ def leaf_errors(error: BaseException) -> list[BaseException]:
 
 
 def explain(error: BaseException, *expected: type[Exception]) -> str:
-    """Give the text of fivespot's errors and of the expected types. Others may hold secrets, and show their type."""
+    """Give the text of fivespot's errors and of the expected types.
+
+    Others may hold secrets, and show only their type and their HTTP status.
+    """
     error = leaf_errors(error)[0]
     if not isinstance(error, (FivespotError, MisuseError, *expected)):
-        return f"unexpected {type(error).__name__}; see the log of the controller"
+        return f"unexpected {type(error).__name__}{_http_status(error)}; see the log of the controller"
     cause: Any = error.__cause__ if isinstance(error, ProtocolError) else error
     if type(cause).__module__.startswith("pydantic_core") and hasattr(cause, "errors"):
         # Its own text has several lines, and quotes the input.
@@ -46,6 +52,18 @@ def explain(error: BaseException, *expected: type[Exception]) -> str:
     else:
         text = error_text(error)
     return " ".join(text.split())[:_LONGEST]
+
+
+def _http_status(error: BaseException) -> str:
+    """Describe the status of a refused request, where aiohttp, urllib, httpx and requests keep it; "" for other errors."""
+    for path in ("status", "response.status_code"):
+        # The attribute may be a property, which can raise anything.
+        with suppress(Exception):
+            if (code := attrgetter(path)(error)) in range(300, 600):
+                # The server's own phrase could be any text.
+                phrase = next((f" {each.phrase}" for each in HTTPStatus if each == code), "")
+                return f" (HTTP {code:d}{phrase})"
+    return ""
 
 
 def redact_condition(condition: Condition) -> Condition:

@@ -171,6 +171,7 @@ reasons:
   OverrideHeld: An override no longer decides, and its value stays because the schedule gives no verdict.
   OverrideOpenEnded: An override lasts until the next transition, and there is none.
   OverrideStarted: An override has started.
+  SourceFailing: An outside source has failed for three polls, and its last answer still decides.
   StatusNotWritten: The API server refused the status.
   TooManySchedules: The references reach more than 128 schedules.
   Unreadable: An object that the schedule needs cannot be read.

@@ -163,20 +163,28 @@ class Context:
         """
         return self.reader.get(resource, Key(namespace or self.namespace, name))
 
-    async def shared(self, fetch: Callable[[*Arguments], Awaitable[T]], *arguments: *Arguments) -> T:
+    async def shared(
+        self, fetch: Callable[[*Arguments], Awaitable[T]], *arguments: *Arguments, max_age: float | None = None
+    ) -> T:
         """The answer of ``await fetch(*arguments)``, for all schedules of the kind that pass the same arguments.
 
         The SDK calls ``fetch`` once in each ``poll``, cancels it after ``timeout``, and retries it when it fails. The
-        schedules are decided again at each answer. An answer counts for three polls. After that, and before the first
+        schedules are decided again at each answer. An answer counts for ``max_age``. After that, and before the first
         one, the error of the last call is raised here. Treat the answer as read-only.
+
+        If the ``until`` of the verdict has passed since the answer was asked for, the SDK asks again and repeats the
+        decision, once.
 
         With a ``Context`` that a test has made, ``fetch`` is simply called.
 
         :param fetch: an ``async`` function that is defined outside ``decide``. It should let its errors propagate.
         :param arguments: hashable values, such as strings, tuples and the session in :attr:`state`.
-        :raises TypeError: ``fetch`` is made anew in each decision, or an argument is the spec or is not hashable.
+        :param max_age: seconds, more than one poll; by default three polls. From three polls on, the verdict's message
+            says why the source fails. Answers are kept in memory, so a restart or a new leader begins without one.
+        :raises TypeError: ``fetch`` is made anew in each decision, an argument is the spec or is not hashable, or
+            ``max_age`` is too short.
         """
-        answer: T = await (fetch(*arguments) if self._share is None else self._share(fetch, arguments))
+        answer: T = await (fetch(*arguments) if self._share is None else self._share(fetch, arguments, max_age))
         return answer
 
     def latest(self, request: Any) -> Any:

@@ -7,7 +7,7 @@ coroutine, or a generator that yields ("pauses") to let other tasks run.
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Callable, Generator, Iterable, Mapping
+from collections.abc import Awaitable, Callable, Generator, Iterable, Mapping
 from dataclasses import dataclass, field, replace
 from datetime import datetime, timedelta
 from functools import partial
@@ -120,11 +120,13 @@ class Decider(Generic[Spec]):
         context: Context,
         take_slot: Callable[[], bool] = lambda: True,
         overran: Callable[[DecisionFailure], None] | None = None,
+        renew: Callable[[datetime], Awaitable[bool]] | None = None,
     ) -> Verdict | DecisionFailure:
         """Call the provider's ``decide``, and return its verdict or failure. Overrides are not applied.
 
         :param take_slot: tries to acquire the single slot for long decisions, once a generator has yielded often.
         :param overran: called if the decision goes on long after its time limit.
+        :param renew: replaces the shared answers that are older than an instant, and says whether there were any.
         :raises SlotTaken: ``take_slot`` returned False.
         """
         if self._provider.pauses:
@@ -141,7 +143,11 @@ class Decider(Generic[Spec]):
                 guard = HungCallGuard(self._wake, limit)
                 guard.named = overran and partial(self._report_overrun, overran, limit)
                 with guard:
-                    return self._accept(await self._call(prepared, at, context), at)
+                    found = await self._call(prepared, at, context)
+                    until = found.until if isinstance(found, Verdict) else None
+                    if until is not None and until <= at and renew is not None and await renew(until):
+                        found = await self._call(prepared, at, context)
+                    return self._accept(found, at)
         except HungCallError as error:
             return DecisionFailure(DECISION_TIMED_OUT, str(error), doubt=NOTHING_KNOWN)
         except PROVIDER_ERRORS as error:

@@ -197,9 +197,10 @@ class ProviderReconciler(Generic[Spec]):
         now = self._clock.now()
         context = self._context(key, state, status)
         take_slot = partial(self._take_slot, key)
+        renew = None if self.shared is None else partial(self.shared.renew, key)
         async with (reporter := self._overrun_reporter(key, state)) as withdraw:
             with work_slice():
-                result = await self._decider.decide(state.prepared, now, context, take_slot, withdraw)
+                result = await self._decider.decide(state.prepared, now, context, take_slot, withdraw, renew)
         if isinstance(reporter, Withdrawal):
             state.usual_delay = max(state.usual_delay, reporter.delay) if isinstance(result, Verdict) else 0.0
         if self.polling is not None:
@@ -207,6 +208,8 @@ class ProviderReconciler(Generic[Spec]):
         if self._dependencies is not None:
             self._dependencies.end(key)
         if self.shared is not None:
+            if isinstance(result, Verdict):
+                result = self.shared.with_failures(key, result)
             self.shared.end(key)
         if self.provider.reads_schedules and not self.provider.asynchronous:
             # A small object may refer to many large ones.

@@ -10,7 +10,8 @@ import asyncio
 import contextvars
 import math
 from collections.abc import Awaitable, Callable
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
+from datetime import UTC, datetime
 from functools import partial
 from types import TracebackType
 from typing import Any, Final, NamedTuple
@@ -22,16 +23,22 @@ from fivespot.runtime._explain import MisuseError
 from fivespot.runtime._redaction import SecretsRead, secrets_read
 from fivespot.runtime.backoff import Backoff
 from fivespot.runtime.blocking_calls import advice_on_threads
+from fivespot.runtime.objects import rfc3339
 from fivespot.runtime.overrun import OverrunWatch
+from fivespot.runtime.telemetry import EventNote
 from fivespot.runtime.telemetry.logs import traceback_text
 from fivespot.runtime.thread_pool import Caller, ThreadBound, current_caller
 
-from .decider import DECISION_TIMED_OUT, PROVIDER_ERRORS
+from .decider import DECISION_TIMED_OUT, PROVIDER_ERRORS, failure_of
 from .definition import Provider
+from .namespace_slots import NamespaceSlots
 from .requeue_delays import LONGEST_SLEEP
-from .verdict import NoVerdict
+from .verdict import NoVerdict, Verdict
+
+SOURCE_FAILING: Final = "SourceFailing"
 
 _POLLS_OF_TRUST: Final = 3
+_LONG_AGO: Final = datetime.min.replace(tzinfo=UTC)
 _JITTER: Final = 0.1
 _MARGIN: Final = 0.001
 _SAME_FUNCTION: Final = (
@@ -53,9 +60,12 @@ class _Request:
 
     :ivar readers: the schedules whose last decision has read it.
     :ivar waiting: the readers whose decisions wait for the next outcome, and so need not be woken by it.
-    :ivar expires: the end of ``value`` on the monotonic clock.
+    :ivar asked: when the call for ``value`` began.
+    :ivar answered: when ``value`` arrived, on the monotonic clock.
     :ivar error: of the last call, if that failed. Raising it lengthens its traceback, so ``trace`` keeps the original.
     :ivar settled: set at the end of each call, and cleared again.
+    :ivar turn: done once the current call has a slot.
+    :ivar expiries: for each ``max_age`` with which ``value`` was read, the timer that wakes the readers.
     """
 
     question: _Question
@@ -64,14 +74,16 @@ class _Request:
     readers: set[Key] = field(default_factory=set)
     waiting: set[Key] = field(default_factory=set)
     value: Any = None
-    expires: float = -math.inf
+    asked: datetime = _LONG_AGO
+    answered: float = -math.inf
     error: BaseException | None = None
     trace: TracebackType | None = None
     failures: int = 0
     settled: asyncio.Event = field(default_factory=asyncio.Event)
     call: asyncio.Task[None] | None = None
     next_call: asyncio.TimerHandle | None = None
-    expiry: asyncio.TimerHandle | None = None
+    turn: asyncio.Future[None] | None = None
+    expiries: dict[float, asyncio.TimerHandle] = field(default_factory=dict)
 
 
 class SharedRequests:
@@ -84,10 +96,10 @@ class SharedRequests:
         self, provider: Provider[Any], tasks: asyncio.TaskGroup, wake: Callable[[Key], None], clock: Clock, rng: Random
     ) -> None:
         self._provider, self._tasks, self._wake = provider, tasks, wake
-        self._now, self._rng = clock.monotonic, rng
+        self._clock, self._now, self._rng = clock, clock.monotonic, rng
         self._poll = provider.poll if provider.poll is not None and provider.polls else LONGEST_SLEEP
         self._retries = Backoff(base=min(1.0, self._poll), cap=self._poll)
-        self._slots = asyncio.Semaphore(provider.workers)
+        self._slots = NamespaceSlots(provider.workers)
         # A call belongs to no schedule, so it must not inherit the log fields and the span of a decision.
         self._context = contextvars.copy_context()
         self._requests: dict[_Question, _Request] = {}
@@ -95,22 +107,65 @@ class SharedRequests:
         self._read_now: dict[Key, set[_Request]] = {}
         self._closed = False
 
-    async def answer(self, key: Key, fetch: Callable[..., Awaitable[Any]], arguments: tuple[object, ...]) -> Any:
-        """Return the answer that counts, or raise the error of the last call."""
+    async def answer(
+        self, key: Key, fetch: Callable[..., Awaitable[Any]], arguments: tuple[object, ...], max_age: float | None
+    ) -> Any:
+        """Return the answer if it is younger than ``max_age`` seconds, or raise the error of the last call."""
+        lifetime = self._lifetime(max_age)
         request = self._request(self._question(fetch, arguments))
-        request.readers.add(key)
+        if key not in request.readers:
+            request.readers.add(key)
+            if request.turn is not None:
+                self._slots.line_up(request.turn, [key.namespace])
         self._read_now.setdefault(key, set()).add(request)
-        if self._now() >= request.expires and request.error is None:
-            request.waiting.add(key)
-            try:
-                await request.settled.wait()
-            finally:
-                request.waiting.discard(key)
+        if self._age(request) >= lifetime and request.error is None:
+            self._start(request)
+            await self._outcome(request, key)
         if (read := secrets_read.get()) is not None:
             read.add(request.secrets)
-        if request.error is not None and self._now() >= request.expires:
+        left = lifetime - self._age(request)
+        if request.error is not None and not left > 0:
             raise request.error.with_traceback(request.trace)
+        if lifetime not in request.expiries and left < math.inf:
+            timer = asyncio.get_running_loop().call_later(left + _MARGIN, self._wake_readers, request)
+            request.expiries[lifetime] = timer
         return request.value
+
+    async def renew(self, key: Key, ended: datetime) -> bool:
+        """Ask again for the answers that a decision has read, if they were asked for before its verdict ended.
+
+        A source that is late itself is thus asked once more, and then at each poll. If such a request fails, its error
+        is raised.
+
+        :returns: whether there was such an answer.
+        """
+        old = [each for each in self._read_now.get(key, ()) if each.asked < ended]
+        # Twice, because a call that is under way may have begun before that instant too.
+        for _ in range(2):
+            due = [each for each in old if each.asked < ended and each.error is None]
+            for request in due:
+                self._start(request)
+            for request in due:
+                await self._outcome(request, key)
+        for request in old:
+            if request.error is not None and request.asked < ended:
+                raise request.error.with_traceback(request.trace)
+        return bool(old)
+
+    def with_failures(self, key: Key, verdict: Verdict) -> Verdict:
+        """Say so if a verdict rests on an answer that only its ``max_age`` keeps, as after a token has expired."""
+        failing = [
+            (each.asked, failure_of("the request", each.error).message)
+            for each in self._read_now.get(key, ())
+            if each.error is not None and _POLLS_OF_TRUST * self._poll <= self._age(each) < math.inf
+        ]
+        if not failing:
+            return verdict
+        asked, why = min(failing)
+        text = f"the source last answered at {rfc3339(asked)}: {why}"
+        note = EventNote(reason=SOURCE_FAILING, message=text, warning=True, once=text)
+        message = f"{verdict.message}; {text}" if verdict.message else text
+        return replace(verdict, message=message, notes=(*verdict.notes, note))
 
     def end(self, key: Key) -> None:
         """Complete a decision, and stop the requests that no schedule reads any more."""
@@ -134,6 +189,19 @@ class SharedRequests:
             self._stop(request)
         self._read_before.clear()
         self._read_now.clear()
+
+    def _lifetime(self, max_age: object) -> float:
+        if max_age is None:
+            return _POLLS_OF_TRUST * self._poll
+        if not (isinstance(max_age, int | float) and max_age > self._poll):
+            raise MisuseError(
+                f"context.shared needs a max_age in seconds that is longer than the poll of {self._poll:g} s; "
+                "raise max_age, or lower the provider's poll"
+            )
+        return max_age
+
+    def _age(self, request: _Request) -> float:
+        return self._now() - request.answered
 
     def _question(self, fetch: Any, arguments: tuple[object, ...]) -> _Question:
         """Refuse a question that no two decisions could have in common."""
@@ -164,16 +232,29 @@ class SharedRequests:
             # An argument may be a token that the decision has read.
             if (read := secrets_read.get()) is not None:
                 request.secrets.add(read)
-            self._start(request)
         return request
 
     def _start(self, request: _Request) -> None:
+        """Call the source now, unless a call is under way."""
+        if request.call is not None:
+            return
+        if request.next_call is not None:
+            request.next_call.cancel()
         name = f"{self._provider.name} shared request"
         request.call = self._tasks.create_task(self._call(request), name=name, context=self._context.copy())
 
+    async def _outcome(self, request: _Request, key: Key) -> None:
+        """Wait for the end of the call that is under way, if there is one."""
+        if request.call is not None:
+            request.waiting.add(key)
+            try:
+                await request.settled.wait()
+            finally:
+                request.waiting.discard(key)
+
     def _stop(self, request: _Request) -> None:
         del self._requests[request.question]
-        for pending in (request.call, request.next_call, request.expiry):
+        for pending in (request.call, request.next_call, *request.expiries.values()):
             if pending is not None:
                 pending.cancel()
 
@@ -181,14 +262,20 @@ class SharedRequests:
         """Ask the source once, publish the outcome, and set the timer for the next time."""
         secrets_read.set(request.secrets)
         current_caller.set(Caller(request, None, request.threads))
-        async with self._slots:
-            began = self._now()
+        turn = request.turn = asyncio.get_running_loop().create_future()
+        try:
+            self._slots.line_up(turn, (key.namespace for key in request.readers))
+            await turn
+            began, asked = self._now(), self._clock.now()
             value, error = await self._fetch(request.question)
+        finally:
+            self._slots.leave(turn)
         if self._requests.get(request.question) is not request:
             # It was stopped, which ``fetch`` may have turned into any outcome.
             return
+        request.call = None
         if error is None:
-            self._answered(request, value)
+            self._answered(request, value, asked)
             delay = began + self._poll * self._rng.uniform(1 - _JITTER, 1 + _JITTER) - self._now()
         else:
             delay = self._failed(request, error)
@@ -208,13 +295,11 @@ class SharedRequests:
             message = f"the source did not answer within {self._provider.timeout:g} s{advice_on_threads()}"
             return None, NoVerdict(DECISION_TIMED_OUT, message)
 
-    def _answered(self, request: _Request, value: object) -> None:
-        lifetime = _POLLS_OF_TRUST * self._poll
-        request.value, request.expires = value, self._now() + lifetime
+    def _answered(self, request: _Request, value: object, asked: datetime) -> None:
+        request.value, request.asked, request.answered = value, asked, self._now()
         request.error, request.trace, request.failures = None, None, 0
-        if request.expiry is not None:
-            request.expiry.cancel()
-        request.expiry = asyncio.get_running_loop().call_later(lifetime + _MARGIN, self._wake_readers, request)
+        while request.expiries:
+            request.expiries.popitem()[1].cancel()
         self._wake_readers(request)
 
     def _failed(self, request: _Request, error: BaseException) -> float:

@@ -293,7 +293,7 @@ class _Run(Generic[T]):
         return None if status is None else self._reporter.as_result(status)
 
     def _with_assigned(self, returned: Any) -> tuple[Any, list[str]]:
-        """Return the function's result with what it has also assigned, and the assignments that the result would undo."""
+        """Return the function's result with what it has also assigned, and the assignments that it would undo."""
         result, obj, model = self._reporter.as_result(returned), self._context.object, self._declared.model
         if returned is status_of(self._given) or (assigned := assigned_status(self._given, obj, model)) is None:
             return result, []
@@ -307,8 +307,8 @@ class _Run(Generic[T]):
         """End the runs of this generation: the next would clear those fields, and the one after it repeat the work."""
         self._memory.halted_generation = self._context.object.head.generation
         message = (
-            f"reconcile assigned {', '.join(omitted)} and returned a status without it. Return the object's own status, "
-            "or state it in the returned one too, and restart the operator"
+            f"reconcile assigned {', '.join(omitted)} and returned a status without it. Return the object's own "
+            "status, or state it in the returned one too, and restart the operator"
         )
         self._shared.warn(self._context.object, "ReconcileFailed", message)
         raise TerminalError(message)

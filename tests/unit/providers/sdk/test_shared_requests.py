@@ -1,6 +1,7 @@
 """``context.shared`` asks a source once for all schedules, rides out its hiccups, and does not hide its death."""
 
 import asyncio
+import math
 import random
 import sys
 from contextlib import asynccontextmanager, suppress
@@ -258,6 +259,124 @@ async def test_no_more_requests_than_workers_are_under_way():
         assert (most, all(map(is_ready, schedules))) == (2, True)
 
 
+@pytest.mark.parametrize("shares_the_question", [False, True])
+async def test_hanging_requests_of_one_namespace_spare_another(fivespot_cluster, shares_the_question):
+    cluster, stalled = fivespot_cluster, asyncio.Event()
+
+    async def fetch(building):
+        await (hangs() if stalled.is_set() and building != "main" else asyncio.sleep(0.05))
+        return True
+
+    async def decide(spec, at, context):
+        return Verdict(await context.shared(fetch, spec.building))
+
+    provider = Provider("Door", spec=DoorSpec, decide=decide, workers=4)
+    await cluster.install(provider.definition())
+    await cluster.namespace("crowd")
+    for building in [*map(str, range(100)), *(["main"] if shares_the_question else ())]:
+        await cluster.client.apply(provider.resource, Key("crowd", building), {"spec": {"building": building}})
+    door = in_memory(cluster).of(provider.resource, "door")
+    async with cluster.manager(partial(build_controller, provider)):
+        await asyncio.sleep(30)
+        door.add({})
+        await asyncio.sleep(30)
+        stalled.set()
+        for _ in range(60):
+            await asyncio.sleep(10)
+            assert is_ready(door)
+
+
+class Rota(Source):
+    """Answers with the current shift and its end. Shifts change at each full hour of the source's own clock."""
+
+    def __init__(self, late=0.0):
+        super().__init__()
+        self.late, self.now = timedelta(seconds=late), None
+
+    async def shift(self):
+        now = self.now() - self.late
+        await self.fetch("rota")
+        return now.hour % 2 == 0, now.replace(minute=0, second=0, microsecond=0) + timedelta(hours=1)
+
+    async def decide(self, spec, at, context):
+        if self.now is None:
+            began = context.monotonic()
+            self.now = lambda: at + timedelta(seconds=context.monotonic() - began)
+        return Verdict(*await context.shared(self.shift, max_age=DAY))
+
+    async def sleep_past_the_hour(self, seconds):
+        now = self.now()
+        await asyncio.sleep(3600 - now.minute * 60 - now.second - now.microsecond / 1e6 + seconds)
+
+
+@pytest.mark.parametrize("takes", [0, 4])
+async def test_an_answer_that_has_ended_is_asked_for_again_once_for_all_schedules(takes):
+    rota = Rota()
+    rota.problem = partial(asyncio.sleep, takes)
+    # With the slow source, a call is under way at most changes of shift.
+    async with running(rota.decide, 3, poll=5 if takes else 700) as schedules:
+        for hour in range(1, 4):
+            await rota.sleep_past_the_hour(-1)
+            rota.asked.clear()
+            for _ in range(20):
+                await asyncio.sleep(0.5)
+                assert all(map(is_ready, schedules))
+            assert {each.status["active"] for each in schedules} == {hour % 2 == 0}
+            assert takes or len(rota.asked) == 1
+
+
+async def test_a_source_that_is_late_with_its_next_answer_is_not_flooded():
+    rota = Rota(late=300)
+    async with running(rota.decide, 3) as schedules:
+        await rota.sleep_past_the_hour(-1)
+        rota.asked.clear()
+        await asyncio.sleep(240)
+        assert (any(map(is_ready, schedules)), len(rota.asked) <= 6) == (False, True)
+        await asyncio.sleep(140)
+        assert all(map(is_ready, schedules))
+
+
+async def test_an_answer_that_has_ended_gives_way_to_the_error_of_its_source():
+    rota = Rota()
+    async with running(rota.decide) as [door]:
+        rota.problem = refuses
+        await rota.sleep_past_the_hour(5)
+        assert (is_ready(door), "ConnectionRefusedError" in door.condition("Ready")["message"]) == (False, True)
+
+
+async def test_an_answer_counts_for_the_max_age_of_each_reader_and_the_outage_is_shown():
+    source = Source()
+
+    async def decide(spec, at, context):
+        max_age = {"door-0": None, "door-1": 3600, "door-2": math.inf}[context.name]
+        return Verdict(await context.shared(source.fetch, "main", max_age=max_age), message="open")
+
+    async with running(decide, 3) as schedules:
+        source.problem, lasting = refuses, schedules[2]
+        await asyncio.sleep(3500)
+        assert list(map(is_ready, schedules)) == [False, True, True]
+        await asyncio.sleep(110)
+        assert list(map(is_ready, schedules)) == [False, False, True]
+        shown = lasting.condition("Ready")["message"]
+        assert ("ConnectionRefusedError" in shown, TOKEN in shown) == (True, False)
+        assert str(lasting.events()).count("SourceFailing") == 1
+        source.problem = None
+        await asyncio.sleep(80)
+        assert {each.condition("Ready")["message"] for each in schedules} == {"open"}
+
+
+async def test_a_max_age_of_little_more_than_a_poll_costs_no_verdict():
+    source = Source()
+
+    async def decide(spec, at, context):
+        return Verdict(await context.shared(source.fetch, "main", max_age=601))
+
+    async with running(decide, poll=600) as [door]:
+        for _ in range(1000):
+            await asyncio.sleep(7)
+            assert is_ready(door)
+
+
 async def test_a_new_lifespan_begins_without_the_answers_of_the_last():
     source, broken = Source(), asyncio.Event()
 
@@ -329,8 +448,26 @@ async def with_the_spec(spec, at, context):
     return await context.shared(refuses, spec)
 
 
+async def with_a_short_max_age(spec, at, context):
+    return await context.shared(refuses, max_age=60)
+
+
+async def with_a_timedelta(spec, at, context):
+    return await context.shared(refuses, max_age=timedelta(days=1))
+
+
 @pytest.mark.parametrize(
-    "decide", [with_a_lambda, with_a_partial, with_an_inner_function, with_a_call, with_a_list, with_the_spec]
+    "decide",
+    [
+        with_a_lambda,
+        with_a_partial,
+        with_an_inner_function,
+        with_a_call,
+        with_a_list,
+        with_the_spec,
+        with_a_short_max_age,
+        with_a_timedelta,
+    ],
 )
 async def test_a_request_that_cannot_be_shared_is_refused(decide):
     async with running(decide) as [door]:

@@ -4,8 +4,10 @@ import asyncio
 import math
 from contextlib import asynccontextmanager
 from functools import partial
+from types import SimpleNamespace
 
 import pytest
+from aiohttp import ClientResponseError
 from structlog.testing import capture_logs
 
 from fivespot.providers.sdk import ApiModel, NoVerdict, Provider, Verdict, build_controller, hysteresis
@@ -93,6 +95,29 @@ PLACES = {
 async def test_tenants_see_the_type_and_the_log_has_the_text(fivespot_cluster, parts):
     shown, logged = await shown_and_logged(fivespot_cluster, **parts)
     assert ("LookupError" in shown, TOKEN in shown, "no account for" in logged) == (True, False, True)
+
+
+def refused_like_httpx(code):
+    error = OSError(TOKEN)
+    error.response = SimpleNamespace(status_code=code)
+    return error
+
+
+@pytest.mark.parametrize(
+    ("error", "words"),
+    [
+        (ClientResponseError(SimpleNamespace(real_url=TOKEN), (), status=401, message=TOKEN), "HTTP 401 Unauthorized"),
+        (refused_like_httpx(503), "HTTP 503 Service Unavailable"),
+        (refused_like_httpx(522), "HTTP 522)"),
+        (refused_like_httpx(TOKEN), "OSError;"),
+    ],
+)
+async def test_tenants_see_an_http_status(fivespot_cluster, error, words):
+    async def decide(spec, at):
+        raise error
+
+    shown, _ = await shown_and_logged(fivespot_cluster, decide=decide)
+    assert (words in shown, TOKEN in shown) == (True, False)
 
 
 @pytest.mark.parametrize("result", [{"token": TOKEN}, Verdict(TOKEN), Verdict(True, message=[TOKEN])])
