@@ -108,15 +108,23 @@ class Operator:
             client=client,
         )
 
-    def manifests(self, image: str, *, namespace: str = "", with_namespace: bool | None = None) -> list[dict[str, Any]]:
+    def manifests(
+        self,
+        image: str,
+        *,
+        namespace: str = "",
+        with_namespace: bool | None = None,
+        env: Mapping[str, str] | None = None,
+    ) -> list[dict[str, Any]]:
         """Build all that the operator needs in a cluster, in the order in which to apply it.
 
         :param image: its entry point calls :meth:`main`.
         :param namespace: to run in; by default the operator's name. It works in all namespaces.
         :param with_namespace: whether to include the Namespace, so that uninstalling deletes all that it holds. It is
             included if it has the operator's name. For any other namespace, this argument is required.
-        :raises ValueError: image or namespace cannot be used, ``with_namespace`` is missing, or the rights of a
-            controller are not known.
+        :param env: variables of the container. Whoever may read the Deployment sees them, so keep tokens in Secrets.
+        :raises ValueError: image, namespace or a variable cannot be used, ``with_namespace`` is missing, or the rights
+            of a controller are not known.
         """
         at = Key(namespace or self.name, self.name)
         if not _NAMESPACE.fullmatch(at.namespace):
@@ -131,7 +139,7 @@ class Operator:
             *manifests.rights(at, [*rules, *self._rules]),
             *(manifests.certificates(at) if serves else ()),
             manifests.service(at, webhooks=serves),
-            manifests.deployment(at, image, webhooks=serves),
+            manifests.deployment(at, image, env or {}, webhooks=serves),
             *(manifests.configurations(at, self.webhooks, definitions) if self.webhooks is not None else ()),
         ]
 

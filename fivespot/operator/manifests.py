@@ -2,11 +2,12 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Iterator, Mapping, Sequence
 from typing import TYPE_CHECKING, Any, Final
 
 from fivespot.runtime import Key
-from fivespot.settings import HEALTH_PORT, LEASE_NAMESPACE, METRICS_PORT, POD_NAME
+from fivespot.settings import HEALTH_PORT, LEASE_NAME, LEASE_NAMESPACE, METRICS_PORT, POD_NAME
 
 if TYPE_CHECKING:
     from fivespot.runtime.webhooks import Webhooks
@@ -17,6 +18,7 @@ WEBHOOK_PORT: Final = 9443
 CERT_DIR: Final = "/etc/webhook-certs"
 _RBAC: Final = "rbac.authorization.k8s.io"
 _CERT_MANAGER: Final = "cert-manager.io/v1"
+_VARIABLE: Final = re.compile(r"[A-Za-z_][-.A-Za-z0-9_]*")
 _NOBODY: Final = 65534
 _LEAVE_SERVICE: Final = 5
 """Seconds for which a replica that is being stopped still answers reviews."""
@@ -111,14 +113,13 @@ def service(at: Key, *, webhooks: bool) -> Json:
     return _object("v1", "Service", at, spec={"selector": _labels(at), "ports": listed})
 
 
-def deployment(at: Key, image: str, *, webhooks: bool) -> Json:
+def deployment(at: Key, image: str, env: Mapping[str, str], *, webhooks: bool) -> Json:
     """Build the Deployment, which passes the Pod Security Standard ``restricted``."""
     ports = {"metrics": METRICS_PORT.default, "health": HEALTH_PORT.default}
-    fields = {POD_NAME.variable: "metadata.name", LEASE_NAMESPACE.variable: "metadata.namespace"}
     container: Json = {
         "name": "operator",
         "image": image,
-        "env": [{"name": name, "valueFrom": {"fieldRef": {"fieldPath": path}}} for name, path in fields.items()],
+        "env": _variables(env),
         "ports": [
             {"name": name, "containerPort": port}
             for name, port in (ports | ({"webhooks": WEBHOOK_PORT} if webhooks else {})).items()
@@ -161,6 +162,27 @@ def deployment(at: Key, image: str, *, webhooks: bool) -> Json:
         "template": {"metadata": {"labels": _labels(at)}, "spec": pod},
     }
     return _object("apps/v1", "Deployment", at, spec=spec)
+
+
+def _variables(env: Mapping[str, str]) -> list[Json]:
+    """Build the variables of the container.
+
+    :raises ValueError: one of ``env`` is no variable, or would contradict the rest of the manifests.
+    """
+    fields = {POD_NAME.variable: "metadata.name", LEASE_NAMESPACE.variable: "metadata.namespace"}
+    for name, value in env.items():
+        if not _VARIABLE.fullmatch(name):
+            raise ValueError(f"{name!r} is not the name of a variable; write one such as FEED_URL")
+        if type(value) is not str:
+            raise ValueError(f"the value of variable {name} is no string; put it in quotes")
+        if name in {*fields, LEASE_NAME.variable, METRICS_PORT.variable, HEALTH_PORT.variable}:
+            raise ValueError(
+                f"variable {name} cannot be set, because the probes, ports or roles depend on it; remove it"
+            )
+    return [
+        *({"name": name, "valueFrom": {"fieldRef": {"fieldPath": path}}} for name, path in fields.items()),
+        *({"name": name, "value": value} for name, value in env.items()),
+    ]
 
 
 def _probe(path: str, period: int) -> Json:

@@ -55,7 +55,7 @@ def explain(error: BaseException, *expected: type[Exception]) -> str:
 
 
 def _http_status(error: BaseException) -> str:
-    """Describe the status of a refused request, where aiohttp, urllib, httpx and requests keep it; "" for other errors."""
+    """Describe the HTTP status in an error of aiohttp, urllib, httpx or requests; "" for other errors."""
     for path in ("status", "response.status_code"):
         # The attribute may be a property, which can raise anything.
         with suppress(Exception):

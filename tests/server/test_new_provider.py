@@ -4,10 +4,12 @@ from __future__ import annotations
 
 import os
 import re
+import runpy
 import subprocess
 import sys
 from collections.abc import Iterator
 from pathlib import Path
+from threading import Thread
 
 import pytest
 
@@ -18,6 +20,7 @@ from harness import ManagerProcess
 from support import eventually, make_namespace
 
 NAMES = name_project("NightShift")
+FEED_NAMES = name_project("RoomBooking")
 GROUP = "spotschedules.5spot.finos.org"
 API_VERSION = f"{GROUP}/v1alpha1"
 
@@ -91,3 +94,59 @@ def test_its_conformance_tests_need_no_cluster(tmp_path: Path) -> None:
     decide.write_text(decide.read_text().replace("spec.valid_from if then.active else then.until", "None"))
     done = subprocess.run(command, cwd=tmp_path / "project", env=environ, capture_output=True, text=True, check=False)
     assert "did not become active" in done.stdout, done.stdout + done.stderr
+
+
+@pytest.fixture(scope="module")
+def feed_project(tmp_path_factory: pytest.TempPathFactory) -> Path:
+    folder = tmp_path_factory.mktemp("project") / "room-booking"
+    write_project(FEED_NAMES, folder, feed=True)
+    return folder
+
+
+@pytest.mark.costly
+@pytest.mark.parametrize("in_memory", [True, False])
+def test_the_tests_of_a_feed_pass_as_generated(feed_project: Path, control_plane: ControlPlane, in_memory) -> None:
+    command = [sys.executable, "-B", "-m", "pytest", "-v", "-W", "error", "-p", "no:cacheprovider"]
+    environ = {
+        **os.environ,
+        "FIVESPOT_CONFORMANCE_KUBECONFIG": "" if in_memory else str(control_plane.admin_kubeconfig),
+    }
+    done = subprocess.run(command, cwd=feed_project, env=environ, capture_output=True, text=True, check=False)
+    assert done.returncode == 0, done.stdout + done.stderr
+    assert len(re.findall(r"TestConformance::\S+ PASSED", done.stdout)) == len(RULES), done.stdout
+    assert len(re.findall(r"test_provider\.py::\S+ PASSED", done.stdout)) == 2
+
+
+@pytest.mark.programs
+def test_a_feed_works_in_another_namespace_under_its_own_rights(
+    feed_project: Path, control_plane: ControlPlane
+) -> None:
+    plane, provider = control_plane, f"{FEED_NAMES.package}:PROVIDER"
+    home = make_namespace(plane.api, "bookings", cluster=None)
+    command = [sys.executable, "-B", "-m", "fivespot.cli", "manifests", provider, "--image", "rooms:1"]
+    command += ["-n", home, "--without-namespace"]
+    manifests = feed_project.parent / "manifests.yaml"
+    manifests.write_bytes(subprocess.run(command, cwd=feed_project, capture_output=True, check=True).stdout)
+    plane.kubectl("apply", "--server-side", "-f", str(manifests))
+    plane.kubectl("wait", "--for=condition=Established", "--timeout=30s", f"crd/roombookings.{GROUP}")
+    plane.kubectl("create", "secret", "generic", "feed-token", "-n", home, "--from-literal=token=made-up-token")
+    kubeconfig = plane.service_account_kubeconfig(home, FEED_NAMES.slug, feed_project.parent / "kubeconfig")
+    plane.api.create(
+        {
+            "apiVersion": API_VERSION,
+            "kind": FEED_NAMES.kind,
+            "metadata": {"name": "lab", "namespace": "default"},
+            "spec": {"calendar": "always"},
+        }
+    )
+    with runpy.run_path(str(feed_project / "tests" / "stand_in.py"))["open_feed"]() as feed:
+        Thread(target=feed.serve_forever).start()
+        path = os.pathsep.join([str(feed_project), *filter(None, [os.environ.get("PYTHONPATH")])])
+        variables = {"PYTHONPATH": path, "POD_NAMESPACE": home, "FEED_URL": f"http://127.0.0.1:{feed.server_port}/"}
+        try:
+            with ManagerProcess(plane, "--provider", provider, kubeconfig=kubeconfig, environment=variables):
+                where = (API_VERSION, FEED_NAMES.kind, "lab", "default")
+                eventually(lambda: plane.api.get(*where)["status"]["active"], 30, what="the booking")
+        finally:
+            feed.shutdown()
+            plane.kubectl("delete", "--wait=false", "-f", str(manifests))

@@ -21,7 +21,7 @@ from fivespot.runtime.resources import CONFIG_MAPS, SECRETS
 from fivespot.runtime.telemetry import EventNote
 
 from .almanac import Almanac
-from .context import SCHEDULES, Context, Index, Poller, Selection
+from .context import OWN_NAMESPACE, SCHEDULES, Context, Index, Poller, Selection
 from .controller import build_controller
 from .definition import Provider
 from .entrypoint import run
@@ -37,6 +37,7 @@ __all__ = [
     "DECISION_FAILED",
     "INVALID_SPEC",
     "OVERRIDDEN",
+    "OWN_NAMESPACE",
     "SCHEDULES",
     "SECRETS",
     "UNREADABLE_PATIENCE",

@@ -27,11 +27,23 @@ SCHEDULES: Final = Schedules()
 """All kinds of the schedules' API group. A kind is watched while a decision reads it, and need not be installed."""
 
 
+OWN_NAMESPACE: Final = "<own namespace>"
+"""Stands for the namespace in which the provider runs, in a :class:`Selection` and in :meth:`Context.get`.
+
+Outside a Pod, that is the namespace of the kubeconfig's context."""
+
+
+def resolve_namespace(namespace: str, own: str) -> str:
+    """Return ``own`` for :data:`OWN_NAMESPACE`, and any other namespace as it is."""
+    return own if namespace == OWN_NAMESPACE else namespace
+
+
 @dataclass(frozen=True, slots=True)
 class Selection:
     """A part of a resource. To a decision, objects outside of it do not exist.
 
     :param namespaces: each is watched on its own, so a Role there is enough; None for all that the manager watches.
+        :data:`OWN_NAMESPACE` is the one in which the provider runs.
     :param name: only the object of this name. The provider's roles then allow no other, which no selector achieves.
     """
 
@@ -156,8 +168,8 @@ class Context:
     def get(self, resource: Resource, name: str, *, namespace: str = "") -> Mapping[str, Any] | None:
         """An object of the namespace, None when there is none. Treat it as read-only.
 
-        :param namespace: another namespace, such as the provider's. Never take it from a spec, whose author may have no
-            rights there.
+        :param namespace: another namespace, such as :data:`OWN_NAMESPACE`. Never take it from a spec, whose author may
+            have no rights there.
         :raises NoVerdict: objects of that resource cannot be read at present; do not catch it.
         :raises ValueError: the provider does not declare that it reads them.
         """

@@ -141,8 +141,14 @@ class _ProviderController(Controller):
                 )
                 self._has_poller.set()
             if provider.reads or self._polling is not None:
+                settings = context.settings
                 self._dependencies = Dependencies(
-                    context.cache, provider.reads, self.enqueue, self._polling, context.settings.namespaces
+                    context.cache,
+                    provider.reads,
+                    self.enqueue,
+                    self._polling,
+                    settings.namespaces,
+                    settings.own_namespace,
                 )
             self._provider_reconciler = ProviderReconciler(
                 provider, self._cached, self._states, context, self._dependencies, self._long_slot.take, self.enqueue

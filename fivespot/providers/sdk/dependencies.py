@@ -18,7 +18,17 @@ from fivespot.runtime.cache.dynamic_informers import DynamicInformers
 from fivespot.runtime.objects import KindState, KindUnknown, Selector
 from fivespot.runtime.reconcile.dependency_index import Dependency, DependencyIndex
 
-from .context import SCHEDULES, DependencyReader, Index, NoDependencies, Poller, Readable, Schedules, Selection
+from .context import (
+    SCHEDULES,
+    DependencyReader,
+    Index,
+    NoDependencies,
+    Poller,
+    Readable,
+    Schedules,
+    Selection,
+    resolve_namespace,
+)
 from .verdict import NoVerdict
 
 UNREADABLE: Final = "Unreadable"
@@ -43,6 +53,7 @@ class Dependencies:
 
     :param changed: called with each object whose decision read something that changed.
     :param namespaces: the namespaces that the cache is limited to; None for all.
+    :param own_namespace: where the provider runs.
     """
 
     def __init__(
@@ -52,9 +63,11 @@ class Dependencies:
         changed: Callable[[Key], None],
         poller: Poller | None = None,
         namespaces: Sequence[str] | None = None,
+        own_namespace: str = "default",
     ) -> None:
         self._cache = cache
         self._namespaces = namespaces
+        self._own_namespace = own_namespace
         self._changed = changed
         self._poller = poller
         self._index = DependencyIndex()
@@ -115,6 +128,7 @@ class Dependencies:
 
     def get(self, dependent: Key, resource: Resource, key: Key) -> Mapping[str, Any] | None:
         """An object, read whole."""
+        key = Key(resolve_namespace(key.namespace, self._own_namespace), key.name)
         self._index.add(dependent, Dependency(resource.group_kind, key))
         for informer in self._informers(resource, key.namespace, key.name):
             if (found := informer.get(key)) is not None:
@@ -123,6 +137,7 @@ class Dependencies:
 
     def find(self, dependent: Key, index: Index, namespace: str, value: str) -> Sequence[Mapping[str, Any]]:
         """The objects of a namespace that an index has under a value."""
+        namespace = resolve_namespace(namespace, self._own_namespace)
         self._indexes.add(index)
         self._index.add(dependent, Dependency(index.resource.group_kind, Key(namespace, value), index.name))
         found: dict[Key, Object] = {}
@@ -180,7 +195,8 @@ class Dependencies:
             fields = filter(None, (selector.fields, f"metadata.name={selection.name}"))
             selector = Selector(*selector.requirements, fields=",".join(fields))
         watches = self._declared.setdefault(resource, [])
-        for namespace in (None,) if selection.namespaces is None else selection.namespaces:
+        named = dict.fromkeys(resolve_namespace(each, self._own_namespace) for each in selection.namespaces or ())
+        for namespace in (None,) if selection.namespaces is None else named:
             informer = self._cache.informer(resource, namespace=namespace, selector=selector)
             informer.on_status(all_changed)
             informer.subscribe(partial(self._object_changed, resource.group_kind), on_synced=all_changed)

@@ -7,7 +7,7 @@ from typing import Any, Final
 
 from fivespot.api.names import PROVIDER_GROUP, SYSTEM_NAMESPACE
 
-from .context import Schedules, Selection
+from .context import Schedules, Selection, resolve_namespace
 from .definition import Provider
 
 Rule = dict[str, list[str]]
@@ -47,7 +47,7 @@ def rbac_manifests(
     """Roles and bindings that give a ServiceAccount these rights, and those on its leader election Lease.
 
     :param name: the name of the roles, such as ``week-provider``.
-    :param namespace: of the ServiceAccount and the Lease.
+    :param namespace: of the ServiceAccount and the Lease, for which ``OWN_NAMESPACE`` stands.
     :param account: the ServiceAccount; by default ``name``.
     """
     subject = {"kind": "ServiceAccount", "name": account or name, "namespace": namespace}
@@ -63,10 +63,13 @@ def rbac_manifests(
         {**_head("Role", f"{name}-leader", namespace), "rules": lease},
         {**_head("RoleBinding", f"{name}-leader", namespace), **_binding("Role", f"{name}-leader", subject)},
     ]
-    selections = _selections(providers)
+    selections: dict[str, list[Selection]] = {}
+    for selection in _selections(providers):
+        for each in selection.namespaces or ():
+            selections.setdefault(resolve_namespace(each, namespace), []).append(selection)
     reader = f"{binding}-reader"
-    for selected in sorted({each for selection in selections for each in selection.namespaces or ()}):
-        rules = _read_rules(each for each in selections if selected in (each.namespaces or ()))
+    for selected in sorted(selections):
+        rules = _read_rules(selections[selected])
         manifests.append({**_head("Role", reader, selected), "rules": rules})
         manifests.append({**_head("RoleBinding", reader, selected), **_binding("Role", reader, subject)})
     return manifests

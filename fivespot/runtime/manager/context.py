@@ -27,11 +27,13 @@ class ControllerSettings:
     :param namespaces: the namespaces to work in, at least one; None for all.
     :param dry_run: decide, but write nothing.
     :param instance: name of this process in events and metrics.
+    :param own_namespace: where this process runs; by default the namespace of its Pod, or of its kubeconfig's context.
     """
 
     namespaces: tuple[str, ...] | None = None
     dry_run: bool = False
     instance: str = ""
+    own_namespace: str = ""
 
     def __post_init__(self) -> None:
         if self.namespaces is not None and not self.namespaces:

@@ -10,6 +10,7 @@ import socket
 import sys
 from collections.abc import AsyncIterator, Callable, Coroutine, Sequence
 from contextlib import AsyncExitStack, asynccontextmanager
+from dataclasses import replace
 from importlib import import_module
 from typing import Any, Literal, TypeAlias, TypeVar
 
@@ -73,6 +74,7 @@ def assemble(
     :param reflector: of every informer.
     :param tracer: of every run and request.
     """
+    controllers = replace(controllers, own_namespace=controllers.own_namespace or connection.namespace)
     metrics = Metrics()
     connectivity = Connectivity(connection.server)
 

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import dataclasses
 from collections.abc import Awaitable, Callable
 from typing import Any, TypeVar
 
@@ -57,6 +58,7 @@ async def with_provider(
     :param work: receives a function that restarts the controller without its in-memory state.
     :param kubeconfig: kubeconfig for the controller, which has its own connection.
     :param namespace: the only namespace whose schedules the controller decides; it need not exist yet. None for all.
+        It also counts as the provider's own namespace.
     :raises ConfigError: the CRD is refused, or the controller does not start.
     """
     try:
@@ -73,7 +75,7 @@ async def with_provider(
     try:
         with single_error():
             async with asyncio.TaskGroup() as group:
-                host = _Host(provider, selects, group, kubeconfig, context)
+                host = _Host(provider, selects, group, kubeconfig, context, namespace)
                 await host.start()
                 try:
                     return await work(host.restart)
@@ -94,7 +96,9 @@ class _Host:
         group: asyncio.TaskGroup,
         kubeconfig: str | None,
         context: str | None,
+        namespace: str | None,
     ) -> None:
+        self._namespace = namespace
         self._provider = provider
         self._selects = selects
         self._group = group
@@ -135,6 +139,9 @@ class _Host:
         async with open_manager(name, kubeconfig=self._kubeconfig, context=self._context) as manager:
 
             def build(context: ManagerContext) -> Controller:
+                if self._namespace is not None:
+                    settings = dataclasses.replace(context.settings, own_namespace=self._namespace)
+                    context = dataclasses.replace(context, settings=settings)
                 controller = build_confined_controller(self._provider, self._selects, context)
                 self._controllers = [controller]
                 started.set()

@@ -12,11 +12,12 @@ from typing import Any, Final
 
 from fivespot.providers.sdk import Provider, build_controller
 from fivespot.runtime import AlreadyExistsError, InvalidError
+from fivespot.runtime.manager import ControllerSettings
 from fivespot.testing.cluster import EmbeddedCluster
 from fivespot.testing.virtual_time import run_virtual
 
 from .report import ConformanceReport
-from .runner import check_provider, create_prerequisite
+from .runner import Place, check_at, create_prerequisite
 from .subject import Subject, Timing
 
 _VIRTUAL_TIMING: Final = Timing(steady=70.0, total=250.0)
@@ -31,23 +32,19 @@ def check_in_memory(
     async def check() -> ConformanceReport:
         # Samples are active or inactive "now".
         async with EmbeddedCluster(start=datetime.now(UTC)) as cluster, AsyncExitStack() as running:
+            place = Place.choose(namespace, cluster.rng)
+            settings = ControllerSettings(instance="manager", own_namespace=place.namespace)
 
             async def restart() -> None:
                 await running.aclose()
-                await running.enter_async_context(cluster.manager(partial(build_controller, provider), strict=True))
+                manager = cluster.manager(partial(build_controller, provider), controllers=settings, strict=True)
+                await running.enter_async_context(manager)
 
             await cluster.install(provider.definition())
             await _prepare_namespaces(cluster, subject, namespace)
             await restart()
-            return await check_provider(
-                replace(subject, restart=restart),
-                cluster.client,
-                clock=cluster.clock,
-                rng=cluster.rng,
-                namespace=namespace,
-                timing=timing,
-                skip=skip,
-            )
+            restartable = replace(subject, restart=restart)
+            return await check_at(place, restartable, cluster.client, clock=cluster.clock, timing=timing, skip=skip)
 
     # Virtual time does not wait for sockets.
     asks_outside = provider.asynchronous or provider.poller or provider.lifespan or subject.flip

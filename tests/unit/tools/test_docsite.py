@@ -135,7 +135,7 @@ def test_pages_examples_and_templates_import_only_documented_names() -> None:
 
 def test_guides_and_the_template_of_providers_have_one_way_in() -> None:
     files = [DOCS / "develop" / f"{name}.md" for name in ("write-a-provider", "provider-sdk", "conformance")]
-    files += ROOT.glob("fivespot/cli/development/new_provider/template/*.py.in")
+    files += ROOT.glob("fivespot/cli/development/new_provider/template/**/*.py.in")
     modules = set(re.findall(r"from (fivespot[\w.]*) import", "\n".join(map(Path.read_text, files))))
     assert {each for each in modules if not each.startswith("fivespot.testing")} == {"fivespot.providers.sdk"}
 

@@ -18,10 +18,14 @@ from fivespot.providers.sdk import Provider, rbac_manifests
 from fivespot.runtime import ConfigError
 
 
-def manifests(operator: str, image: str, namespace: str, with_namespace: bool | None, output: str) -> None:
+def manifests(
+    operator: str, image: str, namespace: str, with_namespace: bool | None, env: tuple[str, ...], output: str
+) -> None:
     """Write all that an operator of your own needs in a cluster."""
+    variables = dict(map(_variable, env))
     try:
-        text = json.dumps(_load(operator).manifests(image, namespace=namespace, with_namespace=with_namespace))
+        program = _load(operator)
+        text = json.dumps(program.manifests(image, namespace=namespace, with_namespace=with_namespace, env=variables))
     except (ValueError, TypeError) as error:
         raise ConfigError(f"{operator}: {error}") from error
     # From JSON, so that YAML has no aliases for the parts that objects share.
@@ -30,6 +34,13 @@ def manifests(operator: str, image: str, namespace: str, with_namespace: bool | 
         click.echo(json.dumps({"apiVersion": "v1", "kind": "List", "items": objects}, indent=2))
     else:
         click.echo(yaml.safe_dump_all(objects, sort_keys=False, width=110), nl=False)
+
+
+def _variable(text: str) -> tuple[str, str]:
+    name, equals, value = text.partition("=")
+    if not equals:
+        raise ConfigError(f"--env {text}: the value is missing; write it as NAME=VALUE")
+    return name, value
 
 
 class _ProviderProgram(Operator):

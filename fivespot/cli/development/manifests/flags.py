@@ -12,6 +12,7 @@ class _Options(TypedDict):
     image: str
     namespace: str
     with_namespace: bool | None
+    env: tuple[str, ...]
     output: str
 
 
@@ -25,6 +26,7 @@ class _Options(TypedDict):
     help="Whether to write the Namespace too, so that uninstalling deletes all that it holds. "
     "Required unless the namespace has the operator's name.",
 )
+@click.option("--env", multiple=True, metavar="NAME=VALUE", help="A variable of the container; may be repeated.")
 @click.option("-o", "--output", type=click.Choice(["yaml", "json"]), default="yaml", help="Format; default yaml.")
 def manifests(**options: Unpack[_Options]) -> None:
     """Write all that an operator or a provider of your own needs in a cluster.

@@ -10,11 +10,13 @@ import click
 
 class _Options(TypedDict):
     kind: str
+    feed: bool
     output: Path | None
 
 
 @click.command()
 @click.argument("kind", metavar="NAME")
+@click.option("--feed", is_flag=True, help="Follow the bookings in a JSON feed with a token, instead of daily hours.")
 @click.option(
     "--output",
     type=click.Path(path_type=Path),

@@ -15,16 +15,17 @@ from click.testing import CliRunner
 from hatchling.builders.wheel import WheelBuilder
 
 from fivespot import __version__
-from fivespot.cli.development.new_provider.project import _FILES, name_project, write_project
+from fivespot.cli.development.new_provider.project import name_project, write_project
 from fivespot.cli.main import cli
 from fivespot.cli.shared.scaffold import Names
 from fivespot.runtime import ConfigError
 
 
-@pytest.fixture(scope="module")
-def project(tmp_path_factory: pytest.TempPathFactory) -> Path:
-    folder = tmp_path_factory.mktemp("new") / "hours"
-    write_project(name_project("OfficeHours"), folder)
+@pytest.fixture(scope="module", params=["hours", "feed"])
+def project(tmp_path_factory: pytest.TempPathFactory, request: pytest.FixtureRequest) -> Path:
+    folder = tmp_path_factory.mktemp("new") / request.param
+    flags = ["--feed"] if request.param == "feed" else []
+    assert CliRunner().invoke(cli, ["new-provider", "OfficeHours", "--output", str(folder), *flags]).exit_code == 0
     return folder
 
 
@@ -74,18 +75,19 @@ def test_a_folder_that_cannot_be_made_is_said(tmp_path: Path) -> None:
 
 
 def test_every_template_is_used_and_filled(project: Path) -> None:
-    templates = {path.name for path in (files("fivespot.cli.development.new_provider") / "template").iterdir()}
-    assert templates == {f"{name}.in" for name in _FILES}
+    common = files("fivespot.cli.development.new_provider") / "template"
+    templates = [path for folder in (common, common / project.name) for path in folder.iterdir() if path.is_file()]
     texts = {
         path: path.read_text() for path in project.rglob("*") if path.is_file() and "__pycache__" not in path.parts
     }
-    assert len(texts) == len(_FILES)
+    assert len(texts) == len(templates)
     assert not [path for path, text in texts.items() if re.search(r"@[A-Z]+@", text)]
 
 
 @pytest.mark.costly
-def test_manifests_belong_together(project: Path) -> None:
-    arguments = ["manifests", "office_hours_provider:PROVIDER", "--image", "hours:1"]
+@pytest.mark.parametrize("flags", [[], ["-n", "team", "--with-namespace"]])
+def test_manifests_belong_together(project: Path, flags: list[str]) -> None:
+    arguments = ["manifests", "office_hours_provider:PROVIDER", "--image", "hours:1", "--env", "URL=a?b=c", *flags]
     command = [sys.executable, "-B", "-m", "fivespot.cli", *arguments]
     documents = list(yaml.safe_load_all(subprocess.run(command, cwd=project, capture_output=True, check=True).stdout))
     kinds = [document["kind"] for document in documents]
@@ -93,10 +95,22 @@ def test_manifests_belong_together(project: Path) -> None:
     assert kinds[-1] == "Deployment"
     [deployment] = documents[-1:]
     pod = deployment["spec"]["template"]["spec"]
+    assert {"name": "URL", "value": "a?b=c"} in pod["containers"][0]["env"]
+    namespaces = {document["metadata"].get("namespace") for document in documents}
+    assert namespaces == {None, documents[0]["metadata"]["name"]}
     bound = [subject for document in documents for subject in document.get("subjects", ())]
     assert {(subject["namespace"], subject["name"]) for subject in bound} == {
         (deployment["metadata"]["namespace"], pod["serviceAccountName"])
     }
+
+
+@pytest.mark.parametrize("variable", ["URL", "=a", "A B=c", "POD_NAMESPACE=a", "HEALTH_PORT=1"])
+def test_a_variable_that_cannot_be_set_is_refused(variable: str) -> None:
+    arguments = ["manifests", "fivespot.providers.manual.provider:PROVIDER", "--image", "a:1", "--env", variable]
+    refused = CliRunner().invoke(cli, arguments).exception
+    assert isinstance(refused, ConfigError)
+    assert variable.partition("=")[0] in str(refused)
+    assert "variable" in str(refused) or "NAME=VALUE" in str(refused)
 
 
 def test_what_is_written_is_formatted_and_has_no_lint(project: Path) -> None:
