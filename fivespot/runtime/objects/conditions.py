@@ -90,7 +90,6 @@ def set_conditions(
     ours = {condition.type: condition for condition in wanted}
     gone = set(absent)
     placed = set()
-    stamp = rfc3339(now)
     for given in existing if isinstance(existing, list) else ():
         entry = given
         if not isinstance(entry, dict):
@@ -107,9 +106,9 @@ def set_conditions(
         placed.add(type_)
         since = entry.get("lastTransitionTime")
         if entry.get("status") != condition.status or not since:
-            since = stamp
+            since = rfc3339(now)
         result.append(_entry(condition, since, generation))
-    result.extend(_entry(condition, stamp, generation) for type_, condition in ours.items() if type_ not in placed)
+    result.extend(_entry(each, rfc3339(now), generation) for type_, each in ours.items() if type_ not in placed)
     return result
 
 

@@ -10,6 +10,7 @@ from typing import Any, Final
 import msgspec
 
 SCALARS: Final = frozenset({str, int, float, bool, type(None)})
+_TEXT: Final = frozenset({str})
 _MASK: Final = "**********"
 
 
@@ -39,6 +40,8 @@ def undeclared_of(model: Any) -> Mapping[str, Any]:
 
 def members_of(value: Any) -> dict[str, Any] | None:
     """Return the members of a model or a dictionary as they are, in a new dictionary; None for any other value."""
+    if type(value) is dict and _TEXT.issuperset(map(type, value)):
+        return value.copy()
     if isinstance(value, dict):
         return {key if isinstance(key, str) else str(getattr(key, "value", key)): each for key, each in value.items()}
     kind: Any = type(value)

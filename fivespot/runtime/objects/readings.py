@@ -90,7 +90,8 @@ def reading_of(model: Any) -> Reading | None:
 
 def is_untouched(value: Any, seen: Any) -> bool:
     """Whether nothing in a value was changed or assigned since it was read."""
-    if type(value) not in SCALARS:
+    kind: Any = type(value)
+    if kind not in SCALARS and _is_root_model(kind):
         value = unwrapped(value)
     if isinstance(seen, list):
         return isinstance(value, (list, tuple)) and len(value) == len(seen) and all(map(is_untouched, value, seen))
@@ -99,9 +100,20 @@ def is_untouched(value: Any, seen: Any) -> bool:
     if (seen.holder is None and reading_of(value) is not seen) or assigned_in(value, seen):
         return False
     members = members_of(value)
-    if members is None or members.keys() != seen.members.keys():
+    before = seen.members
+    if members is None or members.keys() != before.keys():
         return False
-    return all(is_untouched(member, seen.members[name]) for name, member in members.items())
+    # Every run asks, and most members are the very value that was read.
+    for name, member in members.items():
+        if member is not before[name] and not is_untouched(member, before[name]):
+            return False
+    return True
+
+
+@lru_cache(maxsize=2048)
+def _is_root_model(kind: Any) -> bool:
+    """Whether a class is a ``RootModel``. A class of pydantic is slow to deny an attribute."""
+    return bool(getattr(kind, "__pydantic_root_model__", False))
 
 
 def rewrite(model: Any, dumped: Any, reading: Reading, purpose: Purpose) -> Any:
@@ -131,7 +143,7 @@ def _snapshot(value: Any) -> Any:
 @lru_cache(maxsize=2048)
 def _snapshot_function(kind: Any) -> Callable[[Any], Any]:
     """Choose how to snapshot the values of a type. Every run reads models, and asking each value costs the most."""
-    if getattr(kind, "__pydantic_root_model__", False):
+    if _is_root_model(kind):
         return lambda model: _snapshot(model.root)
     if issubclass(kind, (list, tuple)):
         return _snapshot_list
@@ -196,7 +208,9 @@ def _snapshot_members(members: dict[str, Any]) -> dict[str, Any]:
 def assigned_in(model: Any, reading: Reading) -> set[str]:
     """Return the fields assigned since the snapshot, even with an equal value. Only pydantic models track this."""
     marked = getattr(model, "__pydantic_fields_set__", None)
-    return _api_names(model, (marked - reading.given) | marked.assigned) if isinstance(marked, _FieldsSet) else set()
+    if not isinstance(marked, _FieldsSet) or (not marked.assigned and marked <= reading.given):
+        return set()
+    return _api_names(model, (marked - reading.given) | marked.assigned)
 
 
 def _api_names(model: Any, attributes: set[str] | frozenset[str]) -> set[str]:

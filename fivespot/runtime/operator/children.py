@@ -31,7 +31,7 @@ def mark_for_pruning(metadata: dict[str, Any], controller: str) -> None:
 
 def is_marked(child: Object, controller: str) -> bool:
     """Whether the child has the annotation of :func:`mark_for_pruning`, for this controller and its own name."""
-    name, mark = child.key.name, child.head.annotations.get(_PRUNED_BY)
+    name, mark = child.head.name, child.head.annotations.get(_PRUNED_BY)
     return mark in {f"{controller}/{name}", f"{controller}/{name[:-_GENERATED_SUFFIX]}*"}
 
 

@@ -4,13 +4,13 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 from contextlib import suppress
-from typing import Final
+from typing import Final, NamedTuple
 
 import structlog
 
 from fivespot.runtime._redaction import names_only
 from fivespot.runtime.errors import ConflictError
-from fivespot.runtime.objects import Object, Resource
+from fivespot.runtime.objects import Head, Key, Object, Resource
 from fivespot.runtime.telemetry import ObjectRef
 from fivespot.runtime.telemetry.correlation import NOTE_BYTES
 
@@ -37,6 +37,12 @@ _DELETING: Final = "deleting what the run did not apply, create or read by name:
 _log = structlog.get_logger(__name__)
 
 
+class _Child(NamedTuple):
+    resource: Resource
+    key: Key
+    head: Head
+
+
 async def prune_children(shared: Shared, context: ReconcileContext, *, withheld_status: bool, unready: bool) -> None:
     """Delete the children that a finished reconciliation has not applied, created or read by name.
 
@@ -46,26 +52,29 @@ async def prune_children(shared: Shared, context: ReconcileContext, *, withheld_
     :param unready: the function has stated a Ready other than True.
     """
     doubt = _doubt(context, withheld_status=withheld_status, unready=unready)
-    deleted: list[tuple[Resource, Object]] = []
+    unwanted: list[_Child] = []
+    for each in _unwanted(shared, context):
+        if why := _ONLY_READ if (each.resource, each.key) in context._read else doubt:
+            message = f"{each.resource.kind} {each.key} is not pruned, because {why}"
+            context._warn_until_chosen(Topic("ChildKept", each.resource, each.key), message)
+        else:
+            unwanted.append(each)
+    begun = 0
     try:
-        for resource, child in _unwanted(shared, context):
-            if why := _ONLY_READ if (resource, child.key) in context._read else doubt:
-                message = f"{resource.kind} {child.key} is not pruned, because {why}"
-                context._warn_until_chosen(Topic("ChildKept", resource, child.key), message)
-                continue
+        for resource, key, head in unwanted:
             current = shared.objects.get(context.key)
             if current is None or current.head.generation != context.object.head.generation:
                 return  # the new spec may need the child, and is reconciled next
             # First, because a deletion may take effect although its response is lost or the run is cancelled.
-            deleted.append((resource, child))
-            with names_only():
-                _log.info("pruning a child", kind=resource.kind, child=str(child.key), uid=child.head.uid)
+            if not begun:
+                _log_deletions(unwanted)
+            begun += 1
             # The preconditions ensure that the child is still ours. A conflicting change requeues the owner.
             with suppress(ConflictError):
-                await context.client.delete(resource, child.key, uid=child.head.uid, version=child.head.version)
+                await context.client.delete(resource, key, uid=head.uid, version=head.version)
     finally:
-        if deleted:
-            _record_deletions(shared, context.object, deleted)
+        if begun:
+            _record_deletions(shared, context.object, unwanted[:begun])
 
 
 def _doubt(context: ReconcileContext, *, withheld_status: bool, unready: bool) -> str:
@@ -78,17 +87,23 @@ def _doubt(context: ReconcileContext, *, withheld_status: bool, unready: bool) -
     return _SKIPPED if withheld_status and not context._wanted else ""
 
 
-def _unwanted(shared: Shared, context: ReconcileContext) -> Iterator[tuple[Resource, Object]]:
+def _unwanted(shared: Shared, context: ReconcileContext) -> Iterator[_Child]:
     """Yield the children that this controller may prune, and that the run has neither applied nor created."""
     for resource in shared.prune:
         for child in context.owned(resource):
-            is_wanted = (resource, child.key) in context._wanted
-            if not is_wanted and not child.head.deleting and is_marked(child, shared.name):
-                yield resource, child
+            key = child.key
+            if (resource, key) not in context._wanted and not child.head.deleting and is_marked(child, shared.name):
+                yield _Child(resource, key, child.head)
 
 
 @names_only()
-def _record_deletions(shared: Shared, owner: Object, deleted: Sequence[tuple[Resource, Object]]) -> None:
+def _log_deletions(children: Sequence[_Child]) -> None:
+    named = ", ".join(f"{resource.kind} {key} (uid {head.uid})" for resource, key, head in children)
+    _log.info("pruning children", children=named)
+
+
+@names_only()
+def _record_deletions(shared: Shared, owner: Object, deleted: Sequence[_Child]) -> None:
     """Record one Event that names the children, and further ones only for names that do not fit into it."""
     for names, versions in _batches(deleted):
         shared.manager.events.event(
@@ -101,15 +116,15 @@ def _record_deletions(shared: Shared, owner: Object, deleted: Sequence[tuple[Res
         )
 
 
-def _batches(deleted: Sequence[tuple[Resource, Object]]) -> Iterator[tuple[str, str]]:
+def _batches(deleted: Sequence[_Child]) -> Iterator[tuple[str, str]]:
     """Yield lists such as ``Secret a/b, a/c; Service a/b`` that fit an Event, each with its uids and versions."""
     names, versions, kind = "", "", ""
-    for resource, child in deleted:
-        key, named = str(child.key), f"{resource.kind} {child.key}"
+    for resource, key, head in deleted:
+        named = f"{resource.kind} {key}"
         longer = f"{names}, {key}" if resource.kind == kind else f"{names}; {named}"
         if names and len(f"{_DELETING}{longer}".encode()) > NOTE_BYTES:
             yield names, versions
             names, versions = "", ""
         names, kind = longer if names else named, resource.kind
-        versions += f" {child.head.uid} {child.head.version}"
+        versions += f" {head.uid} {head.version}"
     yield names, versions
