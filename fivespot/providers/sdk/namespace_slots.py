@@ -36,7 +36,7 @@ class NamespaceSlots:
             namespace = next(iter(self._lines))
             line = self._lines.pop(namespace)
             while line and line[0].done():
-                line.popleft()
+                del line[0]
             if line:
                 line.popleft().set_result(None)
                 if line:
