@@ -27,11 +27,23 @@ SCHEDULES: Final = Schedules()
 """All kinds of the schedules' API group. A kind is watched while a decision reads it, and need not be installed."""
 
 
+OWN_NAMESPACE: Final = "<own namespace>"
+"""Stands for the namespace in which the provider runs, in a :class:`Selection` and in :meth:`Context.get`.
+
+Outside a Pod, that is the namespace of the kubeconfig's context."""
+
+
+def resolve_namespace(namespace: str, own: str) -> str:
+    """Return ``own`` for :data:`OWN_NAMESPACE`, and any other namespace as it is."""
+    return own if namespace == OWN_NAMESPACE else namespace
+
+
 @dataclass(frozen=True, slots=True)
 class Selection:
     """A part of a resource. To a decision, objects outside of it do not exist.
 
     :param namespaces: each is watched on its own, so a Role there is enough; None for all that the manager watches.
+        :data:`OWN_NAMESPACE` is the one in which the provider runs.
     :param name: only the object of this name. The provider's roles then allow no other, which no selector achieves.
     """
 
@@ -156,27 +168,35 @@ class Context:
     def get(self, resource: Resource, name: str, *, namespace: str = "") -> Mapping[str, Any] | None:
         """An object of the namespace, None when there is none. Treat it as read-only.
 
-        :param namespace: another namespace, such as the provider's. Never take it from a spec, whose author may have no
-            rights there.
+        :param namespace: another namespace, such as :data:`OWN_NAMESPACE`. Never take it from a spec, whose author may
+            have no rights there.
         :raises NoVerdict: objects of that resource cannot be read at present; do not catch it.
         :raises ValueError: the provider does not declare that it reads them.
         """
         return self.reader.get(resource, Key(namespace or self.namespace, name))
 
-    async def shared(self, fetch: Callable[[*Arguments], Awaitable[T]], *arguments: *Arguments) -> T:
+    async def shared(
+        self, fetch: Callable[[*Arguments], Awaitable[T]], *arguments: *Arguments, max_age: float | None = None
+    ) -> T:
         """The answer of ``await fetch(*arguments)``, for all schedules of the kind that pass the same arguments.
 
         The SDK calls ``fetch`` once in each ``poll``, cancels it after ``timeout``, and retries it when it fails. The
-        schedules are decided again at each answer. An answer counts for three polls. After that, and before the first
+        schedules are decided again at each answer. An answer counts for ``max_age``. After that, and before the first
         one, the error of the last call is raised here. Treat the answer as read-only.
+
+        If the ``until`` of the verdict has passed since the answer was asked for, the SDK asks again and repeats the
+        decision, once.
 
         With a ``Context`` that a test has made, ``fetch`` is simply called.
 
         :param fetch: an ``async`` function that is defined outside ``decide``. It should let its errors propagate.
         :param arguments: hashable values, such as strings, tuples and the session in :attr:`state`.
-        :raises TypeError: ``fetch`` is made anew in each decision, or an argument is the spec or is not hashable.
+        :param max_age: seconds, more than one poll; by default three polls. From three polls on, the verdict's message
+            says why the source fails. Answers are kept in memory, so a restart or a new leader begins without one.
+        :raises TypeError: ``fetch`` is made anew in each decision, an argument is the spec or is not hashable, or
+            ``max_age`` is too short.
         """
-        answer: T = await (fetch(*arguments) if self._share is None else self._share(fetch, arguments))
+        answer: T = await (fetch(*arguments) if self._share is None else self._share(fetch, arguments, max_age))
         return answer
 
     def latest(self, request: Any) -> Any:
