@@ -61,7 +61,7 @@ class Word(StrEnum):
 
 
 _MOVING: Final = (Word.JOINING, Word.RETURNING)
-_SERVER_FAILS: Final = (NODE_LOST, Reason.PROVISIONING_STALLED, Reason.DELETION_STALLED)
+_SERVER_FAILS: Final = (Reason.PROVISIONING_STALLED, Reason.DELETION_STALLED)
 
 
 @dataclass(frozen=True)
@@ -184,15 +184,19 @@ class ServerState:
     def _fails(self) -> bool:
         """Whether the server has failed to join, to stay, or to confirm its hand-back."""
         health = self.health
-        fails = any(each.reason in _SERVER_FAILS or self._is_late_join(each) for each in health.problems)
+        fails = any(each.reason in _SERVER_FAILS or self._is_late_by_itself(each) for each in health.problems)
         # Only the end of a join shows that a server answers again.
         is_retried = self.place is Word.JOINING and health.not_confirmed
         return fails or is_retried or self.place in (Word.UNREACHABLE, Word.NOT_CONFIRMED)
 
-    def _is_late_join(self, problem: Problem) -> bool:
-        """Whether a start is late although it had its Machine. One that waited for its server or a manager had none."""
-        created = self.status.created if self.status.has_machine else None
-        return problem.reason == NOT_READY_IN_TIME and created is not None and created <= (problem.since or created)
+    def _is_late_by_itself(self, problem: Problem) -> bool:
+        """Whether a start was late or a Node was lost while the present Machine existed, and nobody had deleted it."""
+        status = self.status
+        if problem.reason not in (NOT_READY_IN_TIME, NODE_LOST) or not status.has_machine or status.created is None:
+            return False
+        since = problem.since or status.created
+        was_deleted = problem.reason == NODE_LOST and status.deleted is not None and status.deleted <= since
+        return status.created <= since and not was_deleted
 
     @property
     def unreachable_since(self) -> datetime | None:

@@ -28,6 +28,7 @@ DISTURBANCES = {
     8100010: "an override on a composite whose provider has stopped",
     8100090: "a reclaim calls a join off",
     8100102: "a composite goes on with the old verdict of a market",
+    8200067: "somebody deletes the Machine of a server that works",
 }
 
 

@@ -16,7 +16,7 @@ from fivespot.testing.virtual_time import run_virtual
 
 from . import truth_views as views
 from .truth_claims import HEDGE
-from .truth_plan import BYSTANDER, COPY, HOST, MINUTE, Story
+from .truth_plan import BYSTANDER, COPY, HOST, MINUTE, PROVIDER_DOWN, Story
 from .truth_record import EARLY, JOIN, STEP, TOO_SOON, Judge, Reader, Record
 from .truth_remedies import advice_on, follow, takes_back
 from .truth_site import Site
@@ -64,7 +64,9 @@ class TruthDay:
     def _test(self, statement, judge):
         truth = statement.test(judge, statement.at)
         # An owner cannot see that a guard has missed a later time, and so frees its server too soon.
-        inexcusable = _INEXCUSABLE if judge.reader is Reader.OWNER else (*_INEXCUSABLE, TOO_SOON)
+        # Nobody can see that a provider has stopped before its next change is due.
+        may_be_sooner = judge.reader is Reader.OWNER or judge.is_out(PROVIDER_DOWN)
+        inexcusable = _INEXCUSABLE if may_be_sooner else (*_INEXCUSABLE, TOO_SOON)
         excused = truth and not truth.startswith(inexcusable) and judge.outage_is_hidden()
         when = f" ({statement.at:%a %H:%M:%S})" if statement.at else ""
         said = f"{statement.view} of {statement.host}: {statement.said}{when}"
