@@ -25,11 +25,11 @@ from typing import Any
 from fivespot.api.names import PROVIDER_API_VERSION
 from fivespot.cli.daily.timeline.report import TimelineInputs, TimelineReport
 from fivespot.cli.daily.timeline.text import UNICODE
-from fivespot.forecast.forecast import Period
 from fivespot.forecast.schedules import ProviderKinds
 from fivespot.providers.registry import shipped_controller, shipped_provider, shipped_resource
 from fivespot.runtime import Key, ManagerContext, configure_logging, merge_patch
 from fivespot.schedule import load_zone
+from fivespot.schedule.period import Period
 from fivespot.testing.cluster import EmbeddedCluster
 from fivespot.testing.virtual_time import run_virtual
 

@@ -14,6 +14,7 @@ from typing import TYPE_CHECKING, Final
 
 from fivespot.runtime import ConfigError, FivespotError
 from fivespot.runtime.objects import rfc3339
+from fivespot.schedule.period import Period
 
 if TYPE_CHECKING:  # hold and why start faster without the SDK
     from fivespot.providers.sdk import EventNote, Verdict
@@ -49,14 +50,6 @@ class HorizonReached(ConfigError):
 
 class DecisionFailed(FivespotError):
     """The provider's code failed, or returned an invalid answer."""
-
-
-@dataclass(frozen=True, slots=True)
-class Period:
-    """From ``start`` (inclusive) to ``end`` (exclusive), aware instants."""
-
-    start: datetime
-    end: datetime
 
 
 @dataclass(frozen=True, slots=True)

@@ -15,13 +15,13 @@ from datetime import UTC, datetime
 from itertools import pairwise
 from typing import Final, NamedTuple
 
-from fivespot.forecast.forecast import Period
 from fivespot.forecast.inputs import ForecastInputs
 from fivespot.lending.bookings import first_booking
 from fivespot.lending.controls import ControlDecision, Want
 from fivespot.lending.deadline import DeadlineCause, DeadlineTerms, booking_terms, planned_deadline
 from fivespot.lending.inputs import ExternalControls, evaluate_controls
 from fivespot.runtime.objects import replace
+from fivespot.schedule.period import Period
 
 FOREVER: Final = datetime(9000, 1, 1, tzinfo=UTC)
 """The end of a period that has none. Later years leave no room for arithmetic."""

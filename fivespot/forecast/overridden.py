@@ -9,9 +9,10 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 from typing import Final
 
-from fivespot.forecast.forecast import Forecast, Interval, Period
+from fivespot.forecast.forecast import Forecast, Interval
 from fivespot.forecast.margins import margins
 from fivespot.forecast.schedules import Schedule
+from fivespot.schedule.period import Period
 
 
 @dataclass(frozen=True, slots=True)

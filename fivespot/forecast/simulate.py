@@ -17,7 +17,7 @@ import structlog
 from fivespot.api.names import PROVIDER_GROUP
 from fivespot.api.types import ScheduleStatus
 from fivespot.contract import PROVIDER_NOT_READY, CalendarEnd, Display, Reference, Resolution, Resolved, Unresolved
-from fivespot.forecast.forecast import LIMIT, SIGHT, DecisionFailed, Forecast, HorizonReached, Period
+from fivespot.forecast.forecast import LIMIT, SIGHT, DecisionFailed, Forecast, HorizonReached
 from fivespot.forecast.schedules import Schedule, find
 from fivespot.forecast.spec_fields import unknown_fields, without_nulls
 from fivespot.providers.evaluator import Evaluator, Timer
@@ -31,6 +31,7 @@ from fivespot.providers.sdk.status import SPEC_WARNINGS, stored_instant, stored_
 from fivespot.runtime import ConfigError, Key, Resource
 from fivespot.runtime.objects import rfc3339
 from fivespot.runtime.telemetry.logs import traceback_text
+from fivespot.schedule.period import Period
 
 if TYPE_CHECKING:
     from fivespot.forecast.samples import Recording

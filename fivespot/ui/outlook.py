@@ -10,7 +10,7 @@ from itertools import groupby
 from typing import Any, Final
 
 from fivespot.api.names import GRANT_KIND, ProviderReason
-from fivespot.forecast.forecast import DecisionFailed, Forecast, Period, TooManyChanges
+from fivespot.forecast.forecast import DecisionFailed, Forecast, TooManyChanges
 from fivespot.forecast.margins import margins, without_margins
 from fivespot.forecast.schedules import Schedule, zone_name
 from fivespot.forecast.simulate import Simulation, prepare_stored
@@ -21,6 +21,7 @@ from fivespot.providers.sdk.override_spec import read_records
 from fivespot.providers.sdk.overrides import OVERRIDDEN
 from fivespot.runtime import ConfigError
 from fivespot.schedule import load_zone
+from fivespot.schedule.period import Period
 from fivespot.ui.rows import Mark, RowOutlook, ScheduleRow, text
 
 _DAYS: Final = 32

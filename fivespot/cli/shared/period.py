@@ -8,10 +8,10 @@ from typing import Final
 
 from fivespot.cli.shared.days import read_day_and_time
 from fivespot.cli.shared.zones import read_typed_time, stamp
-from fivespot.forecast.forecast import Period
 from fivespot.runtime import ConfigError
 from fivespot.schedule import Zone
 from fivespot.schedule.durations import whole_seconds
+from fivespot.schedule.period import Period
 from fivespot.views.wall_clock import at_reading, local
 
 LONGEST: Final = timedelta(days=3660)

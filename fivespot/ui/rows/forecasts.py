@@ -6,9 +6,9 @@ from datetime import UTC, datetime
 
 import msgspec
 
-from fivespot.forecast.forecast import Period
 from fivespot.forecast.inputs import ForecastInputs
 from fivespot.forecast.lending import FOREVER, Lending, Window, announced_windows, forecast_machine
+from fivespot.schedule.period import Period
 from fivespot.views.times import return_of
 
 from .model import RowForecast, RowOutlook, ScheduleRow, stamp

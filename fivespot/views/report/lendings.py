@@ -7,11 +7,11 @@ from datetime import datetime
 from enum import StrEnum
 from typing import Final, NamedTuple
 
-from fivespot.forecast.forecast import Period
 from fivespot.history.detail import month_of
 from fivespot.history.outcomes import Ending, Lent, Return
 from fivespot.history.record import History
 from fivespot.history.record import Period as StoredPeriod
+from fivespot.schedule.period import Period
 from fivespot.views.report.months import Month, Periods
 from fivespot.views.report.record import Record
 from fivespot.views.report.rows import own_name, reaches_now

@@ -12,13 +12,13 @@ from functools import reduce
 from operator import or_
 from typing import Final, NamedTuple
 
-from fivespot.forecast.forecast import Period
 from fivespot.history.detail import month_of
 from fivespot.history.outcomes import Return, Start, Totals
 from fivespot.history.record import History
 from fivespot.history.windows import Span
 from fivespot.lending.kinds import Children
 from fivespot.schedule import Zone, load_zone
+from fivespot.schedule.period import Period
 from fivespot.views.report.months import Month, Periods, in_month
 from fivespot.views.report.record import Record
 from fivespot.views.wording import natural

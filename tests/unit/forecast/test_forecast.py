@@ -11,8 +11,9 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from fivespot.forecast.forecast import DecisionFailed, Forecast, Interval, Period, TooManyChanges, Transition
+from fivespot.forecast.forecast import DecisionFailed, Forecast, Interval, TooManyChanges, Transition
 from fivespot.providers.sdk import EventNote, Verdict
+from fivespot.schedule.period import Period
 from unit.cli.timeline.samples import forecast, timebased
 from unit.schedule.comparison import QUICK, periods, year
 from unit.schedule.oracle import Case, Oracle

@@ -8,11 +8,11 @@ import pytest
 
 from fivespot.contract.handback import Handback
 from fivespot.contract.reclaim import Reclaim
-from fivespot.forecast.forecast import Period
 from fivespot.forecast.inputs import ForecastInputs
 from fivespot.forecast.lending import Window, forecast_machine
 from fivespot.lending.deadline import DeadlineTerms
 from fivespot.lending.inputs import OwnControls
+from fivespot.schedule.period import Period
 
 pytestmark = pytest.mark.contract("C15")
 

@@ -6,12 +6,13 @@ from datetime import UTC, datetime, timedelta
 
 import pytest
 
-from fivespot.forecast.forecast import DecisionFailed, Forecast, Period, Transition
+from fivespot.forecast.forecast import DecisionFailed, Forecast, Transition
 from fivespot.forecast.schedules import Schedule, find_schedules, select, zone_name
 from fivespot.forecast.simulate import Simulation, prepare
 from fivespot.providers.registry import shipped_provider
 from fivespot.providers.sdk import ApiModel, Context, NoVerdict, Provider, Verdict
 from fivespot.runtime import ConfigError, Resource
+from fivespot.schedule.period import Period
 from unit.cli.timeline.samples import Json, forecast, manual, schedule, timebased
 
 MONDAY = datetime(2027, 1, 4, tzinfo=UTC)

@@ -6,9 +6,9 @@ from collections.abc import Iterator
 from datetime import datetime
 
 from fivespot.contract.reclaim import Reclaim
-from fivespot.forecast.forecast import Period
 from fivespot.forecast.inputs import ForecastInputs
 from fivespot.forecast.lending import FOREVER, Window, forecast_machine
+from fivespot.schedule.period import Period
 from fivespot.views.facts import Claim, Fact
 
 

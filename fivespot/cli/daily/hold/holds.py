@@ -10,7 +10,6 @@ from typing import Final
 
 from fivespot.api import names
 from fivespot.cli.shared.cluster.kinds import MACHINE
-from fivespot.forecast.forecast import Period
 from fivespot.forecast.inputs import forecast_inputs_of
 from fivespot.forecast.lending import (
     FOREVER,
@@ -24,6 +23,7 @@ from fivespot.lending.pause import Pause, read_pause
 from fivespot.lending.problems import Code
 from fivespot.runtime import ApiError, Object, TransportError
 from fivespot.runtime.objects import replace, rfc3339
+from fivespot.schedule.period import Period
 from fivespot.views.blockers import Blocker
 from fivespot.views.explanation.control_remedies import ending_needs_force
 from fivespot.views.related import LendingReader

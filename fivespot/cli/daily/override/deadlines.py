@@ -12,7 +12,6 @@ from datetime import datetime, timedelta
 from math import ceil
 
 from fivespot.cli.shared.cluster.session import Session
-from fivespot.forecast.forecast import Period
 from fivespot.forecast.inputs import forecast_inputs_of
 from fivespot.forecast.lending import (
     FOREVER,
@@ -23,6 +22,7 @@ from fivespot.forecast.lending import (
 from fivespot.lending.kinds import ScheduleId
 from fivespot.providers.references import Target, negated_by
 from fivespot.runtime import ApiError, ConfigError, Object
+from fivespot.schedule.period import Period
 from fivespot.views.summaries import summarize_machine, summarize_schedule
 from fivespot.views.wording import count, listed
 

@@ -12,9 +12,9 @@ from typing import Final
 
 from fivespot.cli.shared.console import WIDEST, fitted_table, table, wrap
 from fivespot.cli.shared.zones import moment
-from fivespot.forecast.forecast import Period
 from fivespot.runtime.objects import rfc3339
 from fivespot.schedule import Zone
+from fivespot.schedule.period import Period
 from fivespot.views.report.months import Month
 from fivespot.views.report.rows import Gap, Report, Row, failed_returns, failed_starts, unconfirmed_returns
 from fivespot.views.wall_clock import local

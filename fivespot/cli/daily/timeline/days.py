@@ -12,8 +12,9 @@ from dataclasses import dataclass, field
 from datetime import UTC, date, datetime, timedelta
 from typing import Final
 
-from fivespot.forecast.forecast import Interval, Period
+from fivespot.forecast.forecast import Interval
 from fivespot.schedule import Zone
+from fivespot.schedule.period import Period
 
 _EPOCH: Final = datetime(1970, 1, 1, tzinfo=UTC)
 _SECOND: Final = timedelta(seconds=1)

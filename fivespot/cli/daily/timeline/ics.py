@@ -9,9 +9,10 @@ from icalendar import Calendar, Event, Timezone, TimezoneStandard
 
 from fivespot import __version__
 from fivespot.contract.durations import length
-from fivespot.forecast.forecast import Forecast, Interval, Period
+from fivespot.forecast.forecast import Forecast, Interval
 from fivespot.forecast.margins import margins
 from fivespot.runtime.objects import rfc3339
+from fivespot.schedule.period import Period
 
 from .days import total
 

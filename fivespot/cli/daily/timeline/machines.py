@@ -15,7 +15,7 @@ from msgspec import structs
 from fivespot.api import ConditionType, InvalidObject, names, validate_machine
 from fivespot.contract.reclaim import deciding
 from fivespot.controllers.scheduledmachine import reported_booking
-from fivespot.forecast.forecast import Forecast, Interval, Period
+from fivespot.forecast.forecast import Forecast, Interval
 from fivespot.forecast.inputs import ForecastInputs, forecast_inputs_of
 from fivespot.forecast.lending import Lending, Window, decision_at, forecast_machine
 from fivespot.forecast.schedules import Schedule
@@ -29,6 +29,7 @@ from fivespot.lending.server_view import Servers, read_binding
 from fivespot.lending.status import Status, text_at, value_at
 from fivespot.runtime import ConfigError
 from fivespot.runtime.objects import group_of, rfc3339
+from fivespot.schedule.period import Period
 from fivespot.views.blockers import RelatedObjects
 from fivespot.views.leaders import NO_LAPSE
 from fivespot.views.related import related_objects_of

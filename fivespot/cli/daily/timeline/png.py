@@ -14,11 +14,12 @@ from matplotlib.patches import Patch
 from fivespot.cli.shared.picture import ACTIVE, FAINT, INK, WARNING, WIDTH, label, picture
 from fivespot.cli.shared.zones import moment
 from fivespot.contract.durations import length
-from fivespot.forecast.forecast import Forecast, Interval, Period
+from fivespot.forecast.forecast import Forecast, Interval
 from fivespot.forecast.margins import margins as lead_and_lag
 from fivespot.forecast.overridden import NOT_OVERRIDDEN, OverriddenTimes
 from fivespot.runtime import ConfigError
 from fivespot.schedule import Zone
+from fivespot.schedule.period import Period
 from fivespot.views.wall_clock import local
 from fivespot.views.wording import share
 

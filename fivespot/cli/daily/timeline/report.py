@@ -16,7 +16,7 @@ from msgspec import structs
 from fivespot._extras import require_modules
 from fivespot.cli.shared.zones import in_zone
 from fivespot.contract.warnings import MEMBER_WARNINGS
-from fivespot.forecast.forecast import Forecast, HorizonReached, Period
+from fivespot.forecast.forecast import Forecast, HorizonReached
 from fivespot.forecast.margins import margins, without_margins
 from fivespot.forecast.overridden import NOT_OVERRIDDEN, overridden_times, without_overrides
 from fivespot.forecast.samples import Recording
@@ -35,6 +35,7 @@ from fivespot.providers.sdk import EventNote
 from fivespot.runtime import ConfigError
 from fivespot.runtime.objects import rfc3339
 from fivespot.schedule import Zone
+from fivespot.schedule.period import Period
 from fivespot.views.wording import listed
 
 from .assumptions import Assumption, assumptions_for, describe, stand_in

@@ -13,11 +13,12 @@ import click
 from fivespot.cli.shared.console import printable
 from fivespot.cli.shared.zones import in_zone, moment
 from fivespot.contract.durations import length
-from fivespot.forecast.forecast import Forecast, Period
+from fivespot.forecast.forecast import Forecast
 from fivespot.forecast.margins import margins
 from fivespot.forecast.overridden import NOT_OVERRIDDEN, OverriddenTimes
 from fivespot.providers.sdk import Almanac, EventNote
 from fivespot.schedule import Zone
+from fivespot.schedule.period import Period
 from fivespot.views.wording import share
 
 from .days import Day, days_of, total

@@ -12,7 +12,6 @@ from fivespot.cli.daily.report import lending_formats
 from fivespot.cli.daily.report.formats import as_json, as_text, beyond_the_record
 from fivespot.cli.daily.report.png import draw
 from fivespot.cli.shared.period import read_past_period
-from fivespot.forecast.forecast import Period
 from fivespot.history.record import read_history
 from fivespot.history.update import Facts, advance
 from fivespot.lending.former_hosts import MonthlyTotals
@@ -20,6 +19,7 @@ from fivespot.lending.kinds import CAPACITIES, MACHINES, SETS
 from fivespot.runtime import ConfigError
 from fivespot.runtime.objects import rfc3339
 from fivespot.schedule import load_zone
+from fivespot.schedule.period import Period
 from fivespot.views.report.lendings import Outcome, list_lendings
 from fivespot.views.report.months import Month
 from fivespot.views.report.record import Record

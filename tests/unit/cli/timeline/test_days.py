@@ -11,8 +11,9 @@ from hypothesis import strategies as st
 from fivespot.cli.daily.timeline.days import Day, days_of, total
 from fivespot.cli.daily.timeline.formats import change_text, clock, offset, span_text
 from fivespot.contract.durations import length
-from fivespot.forecast.forecast import Interval, Period
+from fivespot.forecast.forecast import Interval
 from fivespot.schedule import load_zone
+from fivespot.schedule.period import Period
 from fivespot.views.wording import share
 from unit.schedule.comparison import QUICK, periods, year
 

@@ -9,7 +9,8 @@ import icalendar
 import pytest
 
 from fivespot.cli.daily.timeline.ics import export
-from fivespot.forecast.forecast import Forecast, Period
+from fivespot.forecast.forecast import Forecast
+from fivespot.schedule.period import Period
 from unit.cli.timeline.samples import NIGHT, OFFICE, Json, forecast, manual, timebased
 
 NOW = datetime(2026, 11, 30, 3, 0, 7, 123456, tzinfo=UTC)

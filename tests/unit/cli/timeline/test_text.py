@@ -9,8 +9,8 @@ import pytest
 
 from fivespot.cli.daily.timeline.text import ASCII, UNICODE, Marks, render
 from fivespot.cli.shared.period import read_period
-from fivespot.forecast.forecast import Period
 from fivespot.schedule import load_zone
+from fivespot.schedule.period import Period
 from unit.cli.timeline.samples import NIGHT, OFFICE, Json, forecast, manual, simulate, timebased
 
 NOW = datetime(2027, 1, 4, tzinfo=UTC)

@@ -8,12 +8,12 @@ import pytest
 
 from fivespot.api import names
 from fivespot.contract.reclaim import Emergency
-from fivespot.forecast.forecast import Period
 from fivespot.forecast.inputs import forecast_inputs_of
 from fivespot.forecast.lending import Window, forecast_machine
 from fivespot.history.record import read_history
 from fivespot.lending.bookings import new_reclaim
 from fivespot.lending.pause import Pause
+from fivespot.schedule.period import Period
 from fivespot.testing.clusterapi import SIMULATED
 from fivespot.testing.faults import Fail, Latency
 from support.nights import ADDRESS, K0SMOTRON, SCHEDULES, SSH, at, lent
