@@ -125,7 +125,9 @@ def guard_orders(snapshot: Snapshot, plan: Plan, machine: MachineView) -> Announ
         return patch
     drain_over = machine.deleting and (machine.drained or plan.want is Want.KILLED)
     current = machine.head.labels.get(names.LABEL_STOP_AT)
-    if drain_over or (machine.deleting and current == STOP_NOW):
+    # The guard obeys a kill switch even while the deletion keeps failing.
+    stays_stopped = current == STOP_NOW and (machine.deleting or plan.want is Want.KILLED)
+    if drain_over or stays_stopped:
         label = STOP_NOW
     else:
         label = time_label(_desired_stop_time(snapshot, plan, machine))
@@ -147,8 +149,9 @@ def _hook_update(snapshot: Snapshot, plan: Plan, machine: MachineView) -> Announ
     """Return the next change of our hook: set its timeout after the drain, or remove it on a receipt or timeout."""
     removal = Announcement(annotations={_HOOK: None})
     if not machine.deleting:
-        # A manager stopped between its two requests. Unless this run deletes the Machine, the hook is left over.
-        return Announcement() if DeleteMachine in map(type, plan.steps) else removal
+        # A manager stopped between its two requests. Unless the Machine is about to go, the hook is left over.
+        will_be_deleted = plan.want is Want.KILLED or DeleteMachine in map(type, plan.steps)
+        return Announcement() if will_be_deleted else removal
     unanswered_kill = plan.want is Want.KILLED and snapshot.host.vacated is None and not _can_answer(machine)
     if unanswered_kill or _receipt_is_stored(snapshot, machine):
         return removal

@@ -4,6 +4,7 @@ import re
 
 import pytest
 
+from fivespot.api import names
 from fivespot.lending.kinds import SCHEDULED_MACHINES
 from fivespot.runtime import Key, merge_patch
 from fivespot.testing.clusterapi.core import MACHINES
@@ -126,3 +127,16 @@ def test_a_hold_that_cannot_reach_the_guard_is_a_failing_request_and_promises_no
     lab.rig.wait(600)
     assert "requestFailingSince" not in status(lab)
     assert WEBHOOK not in lab.run("why lab-1")
+
+
+@pytest.mark.contract("B18.6")
+def test_a_kill_switch_whose_deletion_fails_stops_the_jobs_and_leaves_the_machine_at_rest(lab):
+    lent(lab)
+    lab.rig.cluster.faults.add(Rule(WEBHOOK_DOWN, verb="delete", resource="machines"))
+    lab.rig.named("lab-1").edit(killSwitch=True)
+    lab.rig.wait(300)
+    before = lab.rig.do(lab.rig.client.get(MACHINES, KEY)).head
+    lab.rig.wait(300)
+    assert lab.rig.do(lab.rig.client.get(MACHINES, KEY)).head.version == before.version
+    assert before.labels[names.LABEL_STOP_AT] == "now"
+    assert "requestFailingSince" in status(lab)
