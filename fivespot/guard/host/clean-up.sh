@@ -53,7 +53,7 @@ undo_lending() {
 stop_guard() { [ ! -e "$GUARD_UNIT" ] || systemctl stop fivespot-guard.service; }
 
 remove_guard() {
-    [ -e "$GUARD_UNIT" ] || return 0
+    [ -e "$GUARD_UNIT" ] || [ -e "$PROGRAM_DIR" ] || return 0
     systemctl --quiet disable --now fivespot-guard.service
     for folder in "$UNIT_DIR/kubelet.service.d" "$UNIT_DIR/k0sworker.service.d"; do
         rm -f "$folder/fivespot-guard.conf"

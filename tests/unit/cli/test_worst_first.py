@@ -49,6 +49,7 @@ Hosts      lab-38: not confirmed: jobs may still run on server 192.0.2.138:22: i
            receipt at Tue 2027-03-02 06:11:01
            lab-1, lab-2, lab-3, lab-4, lab-5 and 25 more: not ready: the server is off or
            unreachable
+Overruled  lab-38: reclaimed by ana@example.com until Tue 2027-03-02 09:10
 To tell    lab-38: owner ben@example.com, server 192.0.2.138
 Schedule   TimeBasedSpotSchedule/nights: active
 To do      See what to do about lab-38:

@@ -6,6 +6,8 @@ stand-ins, which keep their state in its files. `./dev prove owners` has the rea
 
 from __future__ import annotations
 
+import base64
+import gzip
 import os
 import re
 import shlex
@@ -15,6 +17,7 @@ import sys
 from pathlib import Path
 from typing import NamedTuple
 
+from fivespot.guard.program import program_parts
 from support.apt_repository import Package, make_repository, write_file
 from support.releases import preparation_script
 
@@ -259,7 +262,8 @@ class Server:
         self.write("/var/lib/kubelet/kubeadm-flags.env", "--node-labels=k0smotron.io/machine-name=lab-1\n")
         self.shell("systemctl enable kubelet")
         if guarded:
-            shutil.copytree(REPOSITORY / "fivespot/guard/host", self.path("/usr/local/lib/fivespot-host"))
+            script = gzip.decompress(base64.b64decode("".join(program_parts(guarded=True)))).decode()
+            self.write("/usr/local/lib/fivespot-host/fivespot-host", script)
             self.path("/usr/local/lib/fivespot-host/fivespot-host").chmod(0o755)
             self.write("/usr/local/bin/fivespot-host", Path("../lib/fivespot-host/fivespot-host"))
             self.write("/var/lib/fivespot-host/lending", "kubeadm a1 1800000000\n")

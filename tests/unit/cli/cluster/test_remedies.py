@@ -214,7 +214,7 @@ def test_a_pooled_machine_that_got_no_host_is_let_go_and_the_next_one_is_safe_fr
     assert rig.named("desk").status["phase"] == "Inactive"
 
     add_secret(rig)
-    host = {"address": "192.0.2.7", "sshKeyRef": {"name": "ssh"}}
+    host = {"address": "192.0.2.7", "sshKeyRef": {"name": "ssh"}, "customCleanUpCommands": []}
     rig.of(SIMULATED_REMOTE.pooled, "desk-7").add({"pool": "desks", "machine": host})
     rig.of(SWITCHES, "desk").edit(enabled=True)
     rig.wait(120)
