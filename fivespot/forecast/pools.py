@@ -9,8 +9,9 @@ from typing import NamedTuple
 from fivespot.api.names import SizeCause
 from fivespot.api.scheduledcapacity import ScheduledCapacitySpec
 from fivespot.contract import Reference
-from fivespot.forecast.forecast import Forecast, Period
+from fivespot.forecast.forecast import Forecast
 from fivespot.lending.pool_size import Sizes, WantedSize
+from fivespot.schedule.period import Period
 from fivespot.verdicts.override_spec import read_overrides
 from fivespot.verdicts.overrides import OverrideRecord, OverrideTimeline, apply_overrides
 from fivespot.verdicts.verdict import Verdict

@@ -10,7 +10,6 @@ from datetime import datetime, timedelta
 from math import ceil
 
 from fivespot.cli.shared.cluster.session import Session
-from fivespot.forecast.forecast import Period
 from fivespot.forecast.inputs import forecast_inputs_of
 from fivespot.forecast.lending import (
     FOREVER,
@@ -20,6 +19,7 @@ from fivespot.forecast.lending import (
 )
 from fivespot.lending.kinds import ScheduleId
 from fivespot.runtime import ApiError, ConfigError, Object
+from fivespot.schedule.period import Period
 from fivespot.views.summaries import summarize_machine
 from fivespot.views.wording import count, listed
 

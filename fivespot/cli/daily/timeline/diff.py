@@ -14,7 +14,6 @@ from fivespot.cli.shared.console import colours, echo_json
 from fivespot.cli.shared.period import read_period
 from fivespot.cli.shared.zones import moment, read_zone
 from fivespot.contract.durations import length
-from fivespot.forecast.forecast import Period
 from fivespot.forecast.margins import margins
 from fivespot.forecast.schedules import ProviderKinds, Schedule, find, find_schedules, followed_exchanges, zone_name
 from fivespot.providers.sdk import Provider
@@ -22,6 +21,7 @@ from fivespot.runtime import ConfigError, FivespotError
 from fivespot.runtime.objects import rfc3339
 from fivespot.schedule import Zone
 from fivespot.schedule.market.catalog import Catalog
+from fivespot.schedule.period import Period
 
 from .files import read_files
 from .report import TimelineInputs, active_times

@@ -12,7 +12,7 @@ from fivespot.api import InvalidObject, validate
 from fivespot.api.scheduledcapacity import ScheduledCapacitySpec
 from fivespot.cli.shared.console import table
 from fivespot.cli.shared.zones import moment
-from fivespot.forecast.forecast import Forecast, Period
+from fivespot.forecast.forecast import Forecast
 from fivespot.forecast.pools import SizeFrom, forecast_sizes
 from fivespot.forecast.schedules import Schedule, find
 from fivespot.lending.kinds import CAPACITIES
@@ -22,6 +22,7 @@ from fivespot.lending.status import Status, text_at, value_at
 from fivespot.runtime import ConfigError
 from fivespot.runtime.objects import rfc3339
 from fivespot.schedule import Zone
+from fivespot.schedule.period import Period
 from fivespot.verdicts.override_spec import read_records
 from fivespot.views.pools import cause_of
 
