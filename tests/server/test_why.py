@@ -354,12 +354,10 @@ def test_the_rights_of_a_person_in_one_namespace_are_enough(
 
     reader = person(control_plane, rig.namespace, tmp_path, "blind", OWN, CAPI, *CHILDREN)
     found = why(reader)
-    assert found.settled is Settled.CANNOT_TELL
-    assert brief(found).cause.startswith("Its present state cannot be judged: ")
-    assert (found.up, found.schedule.resolved) == (None, None)
-    assert f"kubectl auth can-i get whyplayeds.{PROVIDER_GROUP} -n {rig.namespace}" in commands(found)
-    assert found.reported is not None
-    assert "the machine is up and its node is ready" in found.reported.message, "what the controller last said helps"
+    # The controller's report is current, so it answers for the schedule that this user cannot read.
+    agrees(rig, found)
+    assert found.settled is Settled.AS_WANTED
+    assert [unread.denied for unread in found.unread if unread.resource == f"whyplayeds.{PROVIDER_GROUP}"] == [True]
 
     reader = person(control_plane, rig.namespace, tmp_path, "narrow", OWN, SCHEDULES)
     assert why(reader).settled is Settled.AS_WANTED, "by the controller's report, as under the shipped roles"

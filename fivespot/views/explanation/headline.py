@@ -84,7 +84,9 @@ def headline_facts(facts: HeadlineInputs, health: Health) -> HeadlineFacts:
     hold_is_harmless = health.problem(Code.HELD) and not health.late_back and not health.problem(Code.AT_RISK)
     hold = (_hold(facts, place),) if hold_is_harmless else ()
     occupied = (facts.occupied,) if facts.occupied is not None else ()
-    return HeadlineFacts(facts.name, where, (*said, *occupied), (*further[len(said) :], *hold, *overruling), problem)
+    withheld = (facts.progress,) if facts.state.status.message_reason == Reason.TAKEN_BACK_ON_HOST else ()
+    also = (*further[len(said) :], *hold, *withheld, *overruling)
+    return HeadlineFacts(facts.name, where, (*said, *occupied), also, problem)
 
 
 def _last_reported(health: Health, place: Word) -> Fact:

@@ -91,7 +91,8 @@ def test_a_shim_that_cannot_be_read_delays_nothing_and_hides_no_job(server: Serv
     server.lend()
     shim = shim_of(server)
     server.processes[shim].blocked = True
-    real = f'case "$*" in *{shim}/cmdline) shift 3; exec {shutil.which("timeout")} 0.01 "$@" ;; esac'
+    # With a pipe as its input, the blocked reader would count as waiting, and virtual time would pass meanwhile.
+    real = f'case "$*" in *{shim}/cmdline) shift 3; exec {shutil.which("timeout")} 0.01 "$@" </dev/null ;; esac'
     server.scripts.add_program("timeout", f'{real}\n[ "$1" != -s ] || shift 2; shift; exec "$@"')
     server.api.label("now")
     server.wait(45)

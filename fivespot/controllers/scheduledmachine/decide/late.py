@@ -212,9 +212,12 @@ def _check_readiness(snapshot: Snapshot, plan: Plan) -> Timeliness:
     """B12.2, B12.3: return whether the Node of a wanted machine is overdue or lost."""
     machine = plan.machine
     stored = snapshot.stored
+    now = whole_second(snapshot.now)
     if snapshot.machines_outage or snapshot.world.machine_known is Known.UNKNOWN:
-        # Nothing is known of the node, so the stored condition Late stays.
-        return Timeliness(_still_late(snapshot, NODE_LOST, NOT_READY_IN_TIME), start_requested=stored.start_requested)
+        # Nothing new is known of the node, so the stored condition Late stays.
+        was_starting = machine is not None and not machine.ready and not snapshot.host.taken_back
+        requested = stored.start_requested or (now if was_starting else None)
+        return Timeliness(_still_late(snapshot, NODE_LOST, NOT_READY_IN_TIME), start_requested=requested)
     if machine is None and _start_is_suspended(snapshot, plan):
         return _ON_TIME
     if machine is not None and snapshot.host.taken_back:
@@ -222,7 +225,6 @@ def _check_readiness(snapshot: Snapshot, plan: Plan) -> Timeliness:
     # In Cluster API's v1beta1 a Machine stays ready while it is deleted.
     if machine is not None and machine.ready and not machine.deleting:
         return _ON_TIME
-    now = whole_second(snapshot.now)
     since = min(stored.start_requested or now, now)
     if _was_lost(snapshot, plan) or stored.written.late_reason == NODE_LOST:
         return Timeliness(

@@ -482,8 +482,8 @@ def test_a_server_that_is_off_stays_one_problem_when_a_health_check_replaces_its
         assert all(len(re.findall(SILENT, text)) == 1 and ";" not in text for text in told()), (minute, told())
     assert lab.desk.status["replacements"]["count"] == 1
 
-    # A join that fails for another cause is news.
+    # A take-back is news, but no problem for doctor.
     lab.call(lab.host.take_back)
     lab.call(lab.host.recover)
     lab.until(14)
-    assert all("taken this host back" in text for text in told()), told()
+    assert all("has taken the server back" in text for text in told()[1:]), told()
