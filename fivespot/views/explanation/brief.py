@@ -5,6 +5,7 @@ from __future__ import annotations
 from typing import Final, NamedTuple
 
 from fivespot.api import ConditionType
+from fivespot.lending.controls import Want
 from fivespot.lending.problems import Code
 from fivespot.views.explanation.explain import Explanation
 from fivespot.views.explanation.headline import HeadlineFacts
@@ -16,6 +17,7 @@ from fivespot.views.wording import sentence
 _REMARKS: Final = (ConditionType.CALENDAR_ENDING, ConditionType.UP_TO_DATE, ConditionType.UNSUPPORTED_FIELDS)
 """The conditions that are worth knowing, and of which no problem tells."""
 _NEWS_BEYOND_THEIR_TIME: Final = (Claim.BOOKING_BEGINS, Claim.OPENS_TOO_BRIEFLY, Claim.REMARK)
+_BY_SCHEDULE: Final = tuple(want for want in Want if want.by_schedule)
 
 
 class Brief(NamedTuple):
@@ -80,7 +82,7 @@ def _needs_attention(explanation: Explanation, remedy: Remedy | None) -> bool:
         or explanation.headline_inputs.state.blocker
         or explanation.health.problem(Code.HELD)
         or explanation.settled is Settled.CANNOT_TELL
-        or explanation.schedule_warnings
+        or (explanation.schedule_warnings and explanation.decided_by in _BY_SCHEDULE)
         or explanation.kept_by_sibling
         or (remedy is not None and not remedy.optional)
     )
