@@ -161,6 +161,8 @@ class Titles:
     def _respelt(self, title: str) -> str:
         """Return a title in capitals as its field is spelt, if only one field can be meant; any other as it is."""
         name, colon, type_ = title.partition(":")
+        if plain(name) == "hostid":
+            return f"hostID{colon}{type_}"
         spellings = self._spellings.get(name.lower(), ())
         if len(spellings) == 1 and (name.isupper() or _misspelt(name)):
             return f"{min(spellings)}{colon}{type_}"

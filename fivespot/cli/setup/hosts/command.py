@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+import shlex
+from collections.abc import Iterable, Iterator, Sequence
 from pathlib import Path
 from typing import Any, Final
 
@@ -17,9 +18,9 @@ from fivespot.views.wording import count
 
 from .blocks import Account, Filter, lines_text
 from .columns import Titles
-from .in_place import replace_list
+from .in_place import Entry, replace_hosts
 from .inventory import Reading, have_addresses, read_inventory
-from .kept import leaves
+from .kept import by_endpoint, endpoint_of, former_entries, leaves
 from .values import value_at
 
 _NAMED: Final = 10
@@ -66,7 +67,7 @@ def hosts(
     if add:
         entries = _added(listed, entries)
     if into is not None:
-        _write(Path(into), target, listed, entries, add=add)
+        _write(Path(into), target, listed, entries)
     if output == "json":
         echo_json({"spec": {"hosts": entries}})
     elif into is None:
@@ -108,22 +109,26 @@ def _write(
     target: dict[str, Any],
     listed: Sequence[dict[str, Any]],
     entries: Sequence[dict[str, Any]],
-    *,
-    add: bool,
 ) -> None:
     before = {str(each.get("name")): dict(_fields(each)) for each in listed}
     now = {str(entry.get("name")): dict(_fields(entry)) for entry in entries}
     gone = [name for name in before if name not in now]
     if gone and attended():
         _confirm_removal(path, gone)
+    former = former_entries(entries, listed, others_stay=False)
+    positions = {id(host): position for position, host in enumerate(value_at(target, ("spec", "hosts")) or ())}
+    placed = [
+        Entry(entry, positions[id(former[name])] if (name := entry["name"]) in former else None) for entry in entries
+    ]
     with unusable(f"--into {path}"):
-        text = replace_list(read_utf8(str(path)), str(path), target, "hosts", entries, keep_layout=add)
+        text = replace_hosts(read_utf8(str(path)), str(path), target, placed)
         write_atomically(path.resolve(), text)
     kept = [name for name in before if name in now]
     changed = sum(before[name] != now[name] for name in kept)
     click.echo(f"{path}: {count(len(now), 'host')}, {len(now) - len(kept)} new, {changed} changed", err=True)
     if gone:
         warn(f"{count(len(gone), 'host')} left the list: {_some(gone)}")
+    _advise_undo(path, listed, former.values(), entries)
     for field in sorted({field for name in kept for field in before[name]}):
         had = [name for name in kept if field in before[name]]
         if lost := [name for name in had if field not in now[name]]:
@@ -131,6 +136,16 @@ def _write(
         moved = [name for name in had if name not in lost and before[name][field] != now[name][field]]
         if moved and field in _IDENTITY:
             warn(f"{field} has changed for {_some(moved)}, which may now mean another server")
+
+
+def _advise_undo(
+    path: Path, listed: Sequence[dict[str, Any]], continued: Iterable[dict[str, Any]], entries: Sequence[dict[str, Any]]
+) -> None:
+    """Name the command that takes the cluster's login away from the servers that have left the list."""
+    staying = {"", *map(endpoint_of, continued), *map(endpoint_of, entries)}
+    if left := [endpoint.removesuffix(":22") for endpoint in by_endpoint(listed) if endpoint not in staying]:
+        command = shlex.join(["fivespot", "prepare", str(path), "--undo", "--only", ",".join(left)])
+        warn(f"the cluster can still log in to a prepared server that has left; once it is back, run: {command}")
 
 
 def _some(hosts: Sequence[str]) -> str:

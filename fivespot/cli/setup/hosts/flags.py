@@ -60,10 +60,11 @@ def hosts(**options: Unpack[_Options]) -> None:
     false, gets that type. It may end in :text, :int, :bool, :json or :address instead. An address loses its prefix
     length, as infrastructure.address does by default.
 
-    A host of the set of --into keeps each field that has no column, and an empty cell clears a field. If hosts of that
-    set have addresses, a column with a usual title, such as IP Address, IP or Address, gives them, unless another
-    column does. Nothing is written if a host would be left with neither an address nor a pool, or if its hostID changes
-    while it has fields without a column.
+    A host of the set of --into keeps its comments and each field that has no column, and an empty cell clears a field.
+    It is recognized by its hostID, else by its name, else by its address. If hosts of that set have addresses, a column
+    with a usual title, such as IP Address, IP or Address, gives them, unless another column does. Nothing is written if
+    a host would be left with neither an address nor a pool, or if its hostID changes while it has fields without a
+    column.
 
     Without --into it prints spec.hosts. With --into the hosts that FILE lacks leave the set, unless you give --add; at
     a terminal it asks first. Standard error tells the number of hosts, the rows that were left out and why, and rows

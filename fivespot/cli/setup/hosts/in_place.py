@@ -3,22 +3,37 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
 from contextlib import suppress
+from itertools import pairwise
+from typing import NamedTuple
 
 import yaml
 
 from fivespot.api.yaml_documents import compose_documents, load_documents
-from fivespot.cli.shared.yaml_text import Json, Replacement, flow_line, node_end
+from fivespot.cli.shared.yaml_text import Json, flow_line, node_end
 from fivespot.runtime import ConfigError
 
 
-def replace_list(
-    text: str, file: str, source: Json, field: str, entries: Sequence[Json], *, keep_layout: bool = False
-) -> str:
-    """Return the text with a list in the spec of one of its objects replaced or added, one entry to a line.
+class Entry(NamedTuple):
+    """A host to write, with the position of the listed host that it continues, if there is one."""
 
-    :param keep_layout: entries that stay in their place keep their text, and the comments around them.
+    host: Json
+    former: int | None
+
+
+class _Item(NamedTuple):
+    """The lines of one listed host, and the comments and empty lines above them."""
+
+    above: list[str]
+    lines: list[str]
+
+
+def replace_hosts(text: str, file: str, source: Json, entries: Sequence[Entry]) -> str:
+    """Return the text with ``spec.hosts`` of one of its objects replaced or added.
+
+    A host keeps its comments, and also its layout unless it has changed.
+
     :raises ConfigError: the layout of the text does not allow it, or the edit would change anything else.
     """
     mark, text = "\ufeff" * text.startswith("\ufeff"), text.removeprefix("\ufeff")
@@ -27,35 +42,78 @@ def replace_list(
         documents = load_documents(text, file)
         index = documents.index(source)
         [spec] = [value for key, value in list(compose_documents(text))[index].value if key.value == "spec"]
+        key, listed = next((pair for pair in spec.value if pair[0].value == "hosts"), (None, None))
         indent = " " * spec.value[0][0].start_mark.column
-        lines = "".join(f"{newline}{indent}  - {flow_line(entry)}" for entry in entries)
-        if found := [pair for pair in spec.value if pair[0].value == field]:
-            [(key, old)] = found
-            if keep_layout and isinstance(old, yaml.SequenceNode) and not old.flow_style:
-                text = _extended(text, old, source["spec"][field], entries, newline)
-            else:
-                text = f"{text[: key.start_mark.index]}{field}:{lines}{text[node_end(old) :]}"
+        if isinstance(listed, yaml.SequenceNode) and not listed.flow_style:
+            text = _with_block_replaced(text, newline, key, listed, source["spec"]["hosts"], entries)
+        elif key is not None:
+            lines = _new_lines(entries, indent, newline)
+            text = f"{text[: key.start_mark.index]}hosts:{lines}{text[node_end(listed) :]}"
         else:
             end = _line_end(text, spec, newline)
-            text = f"{text[:end]}{newline}{indent}{field}:{lines}{text[end:]}"
-        documents[index] = source | {"spec": source["spec"] | {field: entries}}
+            text = f"{text[:end]}{newline}{indent}hosts:{_new_lines(entries, indent, newline)}{text[end:]}"
+        documents[index] = source | {"spec": source["spec"] | {"hosts": [entry.host for entry in entries]}}
         if load_documents(text, file) == documents:
             return mark + text
     raise ConfigError(f"{file}: is unchanged; editing needs YAML in block style with a spec")
 
 
-def _extended(text: str, node: yaml.SequenceNode, old: Sequence[Json], entries: Sequence[Json], newline: str) -> str:
-    """Return the text with the changed entries of a list in block style rewritten, and further ones appended."""
-    end, indent = _line_end(text, node, newline), " " * node.start_mark.column
-    edits = [
-        Replacement(item.start_mark.index, min(node_end(item), _line_end(text, item, newline)), flow_line(entry))
-        for item, before, entry in zip(node.value, old, entries, strict=False)
-        if entry != before
-    ]
-    edits.append(Replacement(end, end, "".join(f"{newline}{indent}- {flow_line(e)}" for e in entries[len(old) :])))
-    for each in reversed(edits):
-        text = text[: each.start] + each.text + text[each.end :]
-    return text
+def _new_lines(entries: Sequence[Entry], indent: str, newline: str) -> str:
+    return "".join(f"{newline}{indent}  - {flow_line(entry.host)}" for entry in entries)
+
+
+def _with_block_replaced(
+    text: str, newline: str, key: yaml.Node, node: yaml.SequenceNode, listed: Sequence[Json], entries: Sequence[Entry]
+) -> str:
+    lines, with_ends = text.splitlines(), text.splitlines(keepends=True)
+    # A list in block style ends at the next token, which is in a later line unless the text ends there.
+    after = len(lines) if node.end_mark.index == len(text) else node.end_mark.line
+    starts = [_line_of_dash(lines, item) for item in node.value]
+    ends = [_end_of_content(lines, limit) for limit in (*starts[1:], after)]
+    tops = [key.start_mark.line + 1, *ends[:-1]]
+    items = [_Item(lines[top:start], lines[start:end]) for top, start, end in zip(tops, starts, ends, strict=True)]
+    # The host that has an anchor may change, move or leave.
+    has_anchors = any(_has_anchor(item.lines) for item in items)
+    dash = f"{' ' * lines[starts[0]].index('-')}- "
+    written = []
+    for host, former in entries:
+        if former is None:
+            written.append(dash + flow_line(host))
+        elif host == listed[former] and not has_anchors:
+            written += [*items[former].above, *items[former].lines]
+        else:
+            written += _rewritten(items[former], dash, host)
+    last_line_end = with_ends[ends[-1] - 1].removeprefix(lines[ends[-1] - 1])
+    return "".join([*with_ends[: tops[0]], newline.join(written), last_line_end, *with_ends[ends[-1] :]])
+
+
+def _line_of_dash(lines: Sequence[str], item: yaml.Node) -> int:
+    return next(at for at in range(item.start_mark.line, -1, -1) if lines[at].lstrip().startswith("-"))
+
+
+def _end_of_content(lines: Sequence[str], limit: int) -> int:
+    """Return the number of the line after the last one before ``limit`` that is neither empty nor a comment."""
+    return next(at for at in range(limit, 0, -1) if lines[at - 1].lstrip()[:1] not in ("", "#"))
+
+
+def _has_anchor(lines: Sequence[str]) -> bool:
+    text = "\n".join(lines)
+    return "&" in text and any(isinstance(token, yaml.AnchorToken) for token in yaml.scan(text))
+
+
+def _rewritten(item: _Item, dash: str, host: Json) -> list[str]:
+    """Return a host as one line. Comments from several lines go above it."""
+    comments = list(_comments("\n".join(item.lines)))
+    if len(item.lines) == 1:
+        return [*item.above, dash + flow_line(host) + "".join(comments)]
+    indent = dash.removesuffix("- ")
+    return [*item.above, *(indent + comment.lstrip() for comment in comments), dash + flow_line(host)]
+
+
+def _comments(text: str) -> Iterator[str]:
+    """Yield each comment with the spaces before it. Whatever lies between two tokens is no part of a value."""
+    for before, after in pairwise(yaml.scan(text) if "#" in text else ()):
+        yield from re.findall(r"[ \t]*#.*", text[before.end_mark.index : after.start_mark.index])
 
 
 def _line_end(text: str, node: yaml.Node, newline: str) -> int:

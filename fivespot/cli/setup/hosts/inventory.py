@@ -17,7 +17,7 @@ from fivespot.runtime._files import refuse_binary
 from .blocks import Account, Block, Filter, lines_text, read_blocks
 from .code_pages import check_cells, check_delimiter, check_flags, decode_inventory
 from .columns import ADDRESS, HOST_ID, NAME, POOL, Path, Titles, field_name, is_serial_title, plain
-from .kept import fields_to_keep, former_entries
+from .kept import by_endpoint, check_unambiguous, endpoint_of, fields_to_keep, former_entries
 from .schedules import schedule_reference
 from .tables import DELIMITERS, TITLE_ROWS, Row, check_length, check_quotes, csv_rows, other_format
 from .values import TYPE_NAMES, Cell, cell_warnings, column_type, convert, type_of, value_at
@@ -102,11 +102,14 @@ def _keep_fields_without_column(
 ) -> None:
     """Complete each host from its entry in the set, because an inventory decides only its own columns."""
     entries = former_entries(list(hosts.values()), reading.listed, others_stay=reading.add)
+    listed_at = by_endpoint(reading.listed)
     for block in blocks:
         columns = [column.path for column in block.columns]
         for row in block.rows:
             host = hosts[row.line]
             former = entries.get(host["name"], {})
+            if former and (at_address := listed_at.get(endpoint_of(host))):
+                check_unambiguous(host, former, at_address, columns, row.line)
             kept = fields_to_keep(host, former, columns, row.line)
             for path, value in kept.items():
                 _put(host, path, value)

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Collection, Iterator, Mapping, Sequence
-from typing import Any
+from typing import Any, Final
 
 from fivespot.lending.servers import Server, server_at
 from fivespot.runtime import ConfigError
@@ -17,18 +17,63 @@ Json = dict[str, Any]
 def former_entries(rows: Sequence[Json], listed: Sequence[Json], *, others_stay: bool) -> dict[str, Json]:
     """Return the listed host that each row continues, by the row's name.
 
-    That is the host of its name. A row with a new name continues the host that leaves the list and is the same server.
+    The hostID decides first, because servers get renumbered. Then the name does, and then the address.
     """
-    leaving = {str(host.get("name")): host for host in listed}
-    found = {row["name"]: leaving.pop(row["name"]) for row in rows if row["name"] in leaving}
-    if others_stay:
-        return found
-    by_server = {key: host for host in leaving.values() if (server := _server(host)) for key in server.keys}
-    for row in rows:
-        server = _server(row)
-        if same := [by_server[key] for key in (server.searches if server else ()) if key in by_server]:
-            found.setdefault(row["name"], same[0])
+    row_names = {row["name"] for row in rows}
+    left = {str(host.get("name")): host for host in listed if not others_stay or host.get("name") in row_names}
+    found: dict[str, Json] = {}
+    for keys_of_host, keys_of_row in _WAYS_TO_MATCH:
+        index = {key: name for name, host in reversed(left.items()) for key in keys_of_host(host)}
+        for row in (row for row in rows if row["name"] not in found):
+            if same := [index[key] for key in keys_of_row(row) if index.get(key) in left]:
+                found[row["name"]] = left.pop(same[0])
     return found
+
+
+def _name_and_id(host: Json) -> list[object]:
+    return [(host.get("name"), str(host.get("hostID")))] if host.get("hostID") else []
+
+
+def _id(host: Json) -> list[object]:
+    return [str(host["hostID"])] if host.get("hostID") else []
+
+
+def _name(host: Json) -> list[object]:
+    return [str(host.get("name"))]
+
+
+def _server_keys(host: Json) -> list[object]:
+    return list(server.keys) if (server := _server(host)) else []
+
+
+def _server_searches(host: Json) -> list[object]:
+    return list(server.searches) if (server := _server(host)) else []
+
+
+_WAYS_TO_MATCH: Final = ((_name_and_id, _name_and_id), (_id, _id), (_name, _name), (_server_keys, _server_searches))
+
+
+def by_endpoint(listed: Sequence[Json]) -> dict[str, Json]:
+    """Return the listed hosts by their address and port."""
+    return {endpoint: host for host in listed if (endpoint := endpoint_of(host))}
+
+
+def endpoint_of(host: Json) -> str:
+    """Return the address and port of a host in one spelling; "" if it has no address of its own."""
+    return server.endpoint if (server := _server(host)) else ""
+
+
+def check_unambiguous(row: Json, former: Json, at_address: Json, columns: Collection[Path], line: int) -> None:
+    """Refuse a row that has the name of one listed host and the address of another, if that makes a difference."""
+    is_identified = row.get("hostID") and former.get("hostID")
+    if is_identified or endpoint_of(former) == endpoint_of(at_address):
+        return
+    if _without_columns(former, columns) != _without_columns(at_address, columns):
+        raise ConfigError(
+            f"line {line}: {row['name']} has the address that {at_address.get('name')} has in the set, so it is not "
+            "known whose other fields it should keep. Nothing was written; give both a hostID in the set and in the "
+            "inventory, or change their names or addresses in the manifest first"
+        )
 
 
 def fields_to_keep(row: Json, former: Json, columns: Collection[Path], line: int) -> dict[Path, object]:
@@ -36,8 +81,7 @@ def fields_to_keep(row: Json, former: Json, columns: Collection[Path], line: int
 
     :raises ConfigError: there are some, and the row is another server.
     """
-    decided = [*columns, *_replaced(row, former)]
-    kept = {path: value for path, value in leaves(former) if not any(_overlap(path, each) for each in decided)}
+    kept = _without_columns(former, [*columns, *_replaced(row, former)])
     old_id, new_id = former.get("hostID"), row.get("hostID")
     is_another_server = old_id and new_id and str(old_id) != new_id
     if kept and is_another_server:
@@ -48,6 +92,10 @@ def fields_to_keep(row: Json, former: Json, columns: Collection[Path], line: int
             "change the hostID in the manifest to keep them"
         )
     return kept
+
+
+def _without_columns(host: Json, columns: Collection[Path]) -> dict[Path, object]:
+    return {path: value for path, value in leaves(host) if not any(_overlap(path, each) for each in columns)}
 
 
 def _server(host: Json) -> Server | None:

@@ -110,3 +110,80 @@ def test_a_renamed_server_keeps_its_fields(imported, sheet):
 def test_a_new_host_gets_nothing_from_another_server_or_from_a_host_that_stays(imported, host_id, flags):
     *_, new = imported([RACK], f"name,hostID,IP,infrastructure.port\nnew,{host_id},192.0.2.1,2222\n", *flags)
     assert set(new) == {"name", "hostID", "infrastructure"}
+
+
+def server(name, number, **fields):
+    return {"name": name, "hostID": f"SN-{number}", "infrastructure": {"address": f"192.0.2.{number}"}, **fields}
+
+
+@pytest.mark.parametrize("flags", [(), ("--add",)])
+@pytest.mark.parametrize("title", ["hostID", "Host ID", "host_id"])
+def test_a_renumbered_server_keeps_its_fields(imported, title, flags):
+    listed = [server("lab-1", 1, schedule=LONDON), server("lab-2", 2, priority=7)]
+    sheet = f"name,{title},IP\nlab-1,SN-9,192.0.2.9\nlab-2,SN-1,192.0.2.1\nlab-3,SN-2,192.0.2.2\n"
+    expected = [server("lab-1", 9), server("lab-2", 1, schedule=LONDON), server("lab-3", 2, priority=7)]
+    assert imported(listed, sheet, *flags) == expected
+
+
+def test_a_row_with_the_name_of_one_host_and_the_address_of_another_is_refused_if_they_differ(imported):
+    sheet = "name,IP\nlab-1,192.0.2.2\nlab-2,192.0.2.1\n"
+    alike = [without(server(f"lab-{number}", number), "hostID") for number in (1, 2)]
+    assert [host["infrastructure"]["address"] for host in imported(alike, sheet)] == ["192.0.2.2", "192.0.2.1"]
+    with pytest.raises(ConfigError, match=r"line 2: lab-1 .* lab-2"):
+        imported([alike[0] | {"schedule": LONDON}, alike[1]], sheet)
+
+
+COMMENTED = """\
+apiVersion: 5spot.finos.org/v1alpha1
+kind: ScheduledMachineSet
+metadata: {name: lab}
+spec:
+  hosts:  # from the inventory
+    # Ask before the exams.
+    - {name: lab-1, hostID: SN-1, infrastructure: {address: 192.0.2.1}}  # by the door
+
+    - name: lab-2  # has the only GPU
+      hostID: SN-2
+      bootstrap: {args: ["a # b"]}
+      # Fixed in the router.
+      infrastructure: {address: 192.0.2.2}
+    - {name: lab-3, hostID: SN-3, infrastructure: {address: 192.0.2.3, port: 2222}}  # is sold
+  # The template follows.
+  template: {}
+"""
+
+
+@pytest.mark.parametrize("newline", ["\n", "\r\n"])
+def test_comments_follow_their_server(manifest, newline):
+    manifest.write_bytes(COMMENTED.replace("\n", newline).encode())
+    sheet = "name,hostID,IP\nlab-1,SN-2,192.0.2.2\nlab-2,SN-1,192.0.2.1\nlab-4,SN-4,192.0.2.4\n"
+    run = CliRunner().invoke(cli, ["hosts", "-", "--into", str(manifest)], input=sheet, catch_exceptions=False)
+    assert manifest.read_bytes().decode().replace('"', "").split(newline)[4:] == [
+        "  hosts:  # from the inventory",
+        "",
+        "    # has the only GPU",
+        "    # Fixed in the router.",
+        "    - {name: lab-1, hostID: SN-2, infrastructure: {address: 192.0.2.2}, bootstrap: {args: ['a # b']}}",
+        "    # Ask before the exams.",
+        "    - {name: lab-2, hostID: SN-1, infrastructure: {address: 192.0.2.1}}  # by the door",
+        "    - {name: lab-4, hostID: SN-4, infrastructure: {address: 192.0.2.4}}",
+        "  # The template follows.",
+        "  template: {}",
+        "",
+    ]
+    assert f"fivespot prepare {manifest} --undo --only 192.0.2.3:2222" in " ".join(run.stderr.split())
+
+
+@pytest.mark.parametrize("text", [COMMENTED, COMMENTED.partition("\n  # The template")[0]])
+def test_an_inventory_that_changes_nothing_leaves_the_text_as_it_is(manifest, text):
+    manifest.write_text(text)
+    sheet = "name\nlab-1\nlab-2\nlab-3\n"
+    CliRunner().invoke(cli, ["hosts", "-", "--into", str(manifest)], input=sheet, catch_exceptions=False)
+    assert manifest.read_text() == text
+
+
+def test_a_host_that_shares_fields_by_an_anchor_keeps_them_when_the_other_leaves(manifest):
+    hosts = "    - {name: lab-1, owners: &team {users: [ana]}}\n    - name: lab-2\n      owners: *team\n"
+    manifest.write_text(COMMENTED.partition("    # Ask")[0] + hosts)
+    CliRunner().invoke(cli, ["hosts", "-", "--into", str(manifest)], input="name\nlab-2\n", catch_exceptions=False)
+    assert yaml.safe_load(manifest.read_text())["spec"]["hosts"] == [{"name": "lab-2", "owners": {"users": ["ana"]}}]
