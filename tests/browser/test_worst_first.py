@@ -10,7 +10,7 @@ from browser.pages import row, screenshot, violations
 from browser.site import open_site
 from fivespot.api import scheduledmachineset
 from fivespot.cli.setup.demo.cluster import FAMILIES, add_cluster
-from fivespot.cli.setup.demo.sample import STAND_INS, embedded_spec
+from fivespot.cli.setup.demo.sample import STAND_INS, embedded_spec, remote_machine
 from fivespot.contract.reclaim import ANNOTATION_RECLAIM
 from fivespot.controllers.scheduledmachineset import SETS
 from fivespot.controllers.scheduledmachineset import build as build_sets
@@ -36,7 +36,7 @@ class Desks:
             "nodeDrainTimeout": "10m",
             "handback": {"deadline": "0s", "onScheduleFailure": "HandBack", "enforceOnHost": True},
             "bootstrapSpec": embedded_spec(STAND_INS.bootstrap, {"version": "v1.34.4+k0s.0"}),
-            "infrastructureSpec": embedded_spec(STAND_INS.machine, {"createAfterSeconds": 80}),
+            "infrastructureSpec": remote_machine({"createAfterSeconds": 80}),
         }
         hours = weekdays("UTC", "08:00", "07:00")
         lab = {"template": {"spec": template}, "hosts": [self.entry(n) for n in range(1, count + 1)]}

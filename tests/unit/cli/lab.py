@@ -12,7 +12,7 @@ from zoneinfo import ZoneInfo
 
 from fivespot.api import scheduledmachineset
 from fivespot.cli.setup.demo.cluster import FAMILIES, add_cluster
-from fivespot.cli.setup.demo.sample import HOURS, STAND_INS, ZONE, embedded_spec
+from fivespot.cli.setup.demo.sample import HOURS, STAND_INS, ZONE, embedded_spec, remote_machine
 from fivespot.controllers.messages.controller import add_messages
 from fivespot.controllers.messages.settings import MessageSettings
 from fivespot.controllers.scheduledmachine import Timings
@@ -60,7 +60,7 @@ class Lab:
             "nodeDrainTimeout": "10m",
             "handback": {"deadline": "0s", "enforceOnHost": True, **handback},
             "bootstrapSpec": embedded_spec(STAND_INS.bootstrap, {"version": "v1.34.4+k0s.0"}),
-            "infrastructureSpec": embedded_spec(STAND_INS.machine, {"createAfterSeconds": 80}),
+            "infrastructureSpec": remote_machine({"createAfterSeconds": 80}),
         }
         hosts = [
             {

@@ -2,7 +2,7 @@
 
 import pytest
 
-from fivespot.cli.setup.demo.sample import HOURS, STAND_INS, ZONE, embedded_spec
+from fivespot.cli.setup.demo.sample import HOURS, STAND_INS, ZONE, embedded_spec, remote_machine
 from fivespot.lending.reset import clean_up_field
 from fivespot.testing.faults import Fail, Rule
 from support.page import shown
@@ -18,7 +18,7 @@ def lend(lab, **remote):
         "clusterName": "prod",
         "schedule": {"apiVersion": HOURS.api_version, "kind": HOURS.kind, "name": "nights"},
         "bootstrapSpec": embedded_spec(STAND_INS.bootstrap, {}),
-        "infrastructureSpec": embedded_spec(STAND_INS.machine, {"address": address(1), **remote}),
+        "infrastructureSpec": remote_machine({"address": address(1), **remote}),
     }
     desk.add(spec)
     lab.until(1, "19:05")

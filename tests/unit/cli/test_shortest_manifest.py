@@ -6,7 +6,7 @@ from datetime import datetime
 import pytest
 
 from fivespot.api import names
-from fivespot.cli.setup.demo.sample import HOURS, STAND_INS, ZONE, embedded_spec
+from fivespot.cli.setup.demo.sample import HOURS, STAND_INS, ZONE, embedded_spec, remote_machine
 from fivespot.controllers.scheduledmachineset import SETS
 from fivespot.lending.reset import clean_up_field
 from fivespot.testing.clusterapi import SIMULATED
@@ -26,7 +26,7 @@ def lend(lab, **spec):
             "clusterName": "prod",
             "schedule": {"apiVersion": HOURS.api_version, "kind": HOURS.kind, "name": "nights"},
             "bootstrapSpec": embedded_spec(STAND_INS.bootstrap, {}),
-            "infrastructureSpec": embedded_spec(STAND_INS.machine, {"address": address(1)}),
+            "infrastructureSpec": remote_machine({"address": address(1)}),
             **spec,
         }
     )
@@ -35,6 +35,13 @@ def lend(lab, **spec):
 
 def is_lent(lab):
     return bool(lab.rig.api.list("cluster.x-k8s.io/v1beta2", "Machine", "default"))
+
+
+def test_a_server_is_not_lent_while_the_secret_with_its_key_is_missing(lab):
+    desk = lend(lab, infrastructureSpec=remote_machine({"address": address(1), "sshKeyRef": {"name": "lost"}}))
+    lab.until(1, "19:30")
+    assert not desk.status["ready"]
+    assert re.search("Secret .* not found", lab.run("why desk"))
 
 
 def misspell(lab):
@@ -105,7 +112,7 @@ WITHOUT_RESET = pytest.mark.parametrize(
     "spec",
     [
         {"bootstrapSpec": embedded_spec(SIMULATED.bootstrap, {})},
-        {"infrastructureSpec": embedded_spec(STAND_INS.machine, {"address": address(1), "provisionJob": {}})},
+        {"infrastructureSpec": remote_machine({"address": address(1), "provisionJob": {}})},
     ],
     ids=["another distribution", "provisionJob"],
 )
@@ -335,7 +342,7 @@ def test_why_says_how_to_end_the_kill_switch_of_a_replaced_host(lab):
 
 
 def test_a_card_does_not_promise_a_server_that_is_wanted_again_during_its_clean_up(lab):
-    slow = embedded_spec(STAND_INS.machine, {"address": address(1), "deleteAfterSeconds": 480})
+    slow = remote_machine({"address": address(1), "deleteAfterSeconds": 480})
     lend(lab, infrastructureSpec=slow, nodeDrainTimeout="30m")
     lab.until(1, "22:00")
     lab.run("reclaim desk --now --for 2m")

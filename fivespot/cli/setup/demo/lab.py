@@ -33,6 +33,7 @@ from .sample import (
     last_monday,
     manifest,
     midnight_of,
+    remote_machine,
 )
 
 _RESERVATION: Final = "--kubelet-extra-args=--system-reserved=pid=4096"
@@ -106,7 +107,7 @@ def _set(servers: tuple[str, ...]) -> tuple[Resource, Json]:
         "nodeDrainTimeout": "10m",
         "handback": {"deadline": "0s", "enforceOnHost": True},
         "bootstrapSpec": embedded_spec(STAND_INS.bootstrap, {"version": "v1.34.4+k0s.0", "args": [_RESERVATION]}),
-        "infrastructureSpec": embedded_spec(STAND_INS.machine, {"deleteAfterSeconds": 60}),
+        "infrastructureSpec": remote_machine({"deleteAfterSeconds": 60}),
     }
     return manifest(SETS, _SET, {"template": {"spec": spec}, "hosts": [_host(name) for name in servers]})
 

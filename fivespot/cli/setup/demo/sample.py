@@ -21,7 +21,11 @@ Json = dict[str, Any]
 
 NAMESPACE: Final = "default"
 STAND_INS: Final = KindFamily(
-    "SimulatedK0s", bootstrap_kind="K0sWorkerConfig", machine_kind="RemoteMachine", more_versions=("v1beta2",)
+    "SimulatedK0s",
+    bootstrap_kind="K0sWorkerConfig",
+    machine_kind="RemoteMachine",
+    more_versions=("v1beta2",),
+    remote=True,
 )
 """Simulated kinds under the names of k0smotron's, so that the manifests of the documentation work in the demo."""
 OWNER: Final = "you"
@@ -113,6 +117,11 @@ def patch_machine(at: datetime, name: str, spec: Json) -> OperatorAction:
     patch = json.dumps(change, separators=(",", ":"))
     command = f"kubectl patch {SHORT_NAMES[SCHEDULED_MACHINES]} {name} --type=merge -p '{patch}'"
     return OperatorAction(at, command, SCHEDULED_MACHINES, name, change)
+
+
+def remote_machine(fields: Json) -> Json:
+    """Return the infrastructure spec of a server that the demo's cluster can log in to."""
+    return embedded_spec(STAND_INS.machine, {"sshKeyRef": {"name": "lab-ssh"}, **fields})
 
 
 def embedded_spec(resource: Resource, spec: Json) -> Json:

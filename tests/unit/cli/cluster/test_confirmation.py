@@ -9,6 +9,7 @@ import itertools
 import json
 import re
 from contextlib import AsyncExitStack
+from dataclasses import replace
 from datetime import datetime, timedelta
 from functools import partial
 
@@ -44,7 +45,7 @@ _addresses = (f"203.0.113.{number}" for number in itertools.count(1))
 
 @pytest.fixture(scope="module")
 def running():
-    system = EmbeddedSystem(more_families=[STAND_INS], hosts=HOSTS)
+    system = EmbeddedSystem(more_families=[replace(STAND_INS, remote=False)], hosts=HOSTS)
     stack = AsyncExitStack()
     with capture_logs(), asyncio.Runner(loop_factory=VirtualTimeLoop) as runner:
         runner.run(stack.enter_async_context(system))
