@@ -43,7 +43,7 @@ from .inputs import CapacityInputs
 from .peaks import PeakReading
 from .status import build_status, invalid_status, status_events
 from .target import Target, Unusable
-from .timeliness import Timeliness, shrinks_while_up, timeliness
+from .timeliness import Timeliness, is_resizing, timeliness
 
 _CONTROLLER: Final = "scheduledcapacity"
 _POLL: Final = 60.0
@@ -320,7 +320,7 @@ def _requeue_after(snapshot: Snapshot, plan: Plan, times: Timeliness, report_del
     waits = [_POLL, snapshot.due_wait, *(each.due_wait for each in snapshot.peaks), report_delay]
     if plan.overrides.again is not None:
         waits.append((plan.overrides.again - snapshot.now).total_seconds())
-    if shrinks_while_up(snapshot, plan):
+    if is_resizing(snapshot, plan):
         waits.append(_POLL_IN_TRANSITION)
     if times.deadline is not None and not times.late:
         waits += [_POLL_IN_TRANSITION, (times.deadline - snapshot.now).total_seconds()]

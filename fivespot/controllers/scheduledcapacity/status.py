@@ -12,6 +12,7 @@ from fivespot.contract import RESOLVED, clean
 from fivespot.contract.late import NOT_READY_IN_TIME
 from fivespot.contract.verdict_status import resolved_condition, shown_verdict
 from fivespot.lending.controls import Want
+from fivespot.lending.pool_size import read_size
 from fivespot.runtime import Condition, Head, find_condition, set_conditions
 from fivespot.runtime.objects import rfc3339
 from fivespot.runtime.telemetry import EventNote
@@ -121,7 +122,7 @@ def invalid_status(head: Head, stored: Mapping[str, Any], problem: str, now: dat
 
 
 def status_events(stored: Mapping[str, Any], status: Mapping[str, Any]) -> Iterator[EventNote]:
-    """Yield an event for a new reason of Ready, and a Warning for a new reason of Late, a peak or a correction."""
+    """Yield an event for a new size or reason of Ready, and a Warning for being late, a peak or a correction."""
     if status.get("corrections", 0) > stored.get("corrections", 0):
         message = f"another writer's change was undone: {status['message']}; to change that, edit spec.capacity"
         yield EventNote(reason=CapacityReason.SCALED_BY_ANOTHER, message=message, warning=True)
@@ -130,9 +131,11 @@ def status_events(stored: Mapping[str, Any], status: Mapping[str, Any]) -> Itera
     )
     if new.get("status") == "False" and new["message"] != old.get("message"):
         yield EventNote(reason=new["reason"], message=new["message"], warning=True)
+    before, after = read_size(stored), read_size(status)
+    is_resized = before is not None and after is not None and before.size != after.size
     for type_ in (ConditionType.READY, ConditionType.LATE):
         old, new = (find_condition(each.get("conditions"), type_) or {} for each in (stored, status))
-        if new and new["reason"] != old.get("reason"):
+        if new and (new["reason"] != old.get("reason") or (is_resized and type_ is ConditionType.READY)):
             usual = new["status"] == "True" or new["reason"] == CapacityReason.WAITING_FOR_DRAIN
             yield EventNote(
                 reason=new["reason"], message=new["message"], warning=type_ is ConditionType.LATE or not usual

@@ -18,7 +18,7 @@ from fivespot.lending.pool_size import Sizes
 from fivespot.runtime import find_condition
 
 from .decide import Plan, Snapshot
-from .target import Unusable
+from .target import Target, Unusable
 
 _READ_TOLERANCE: Final = timedelta(seconds=10)
 """The target is read again at its deadline. A reading that arrives this much later still counts as on time."""
@@ -76,12 +76,16 @@ def timeliness(snapshot: Snapshot, plan: Plan) -> Timeliness:
     return Timeliness(back=back, deadline=deadline, late=reason, missed=deadline)
 
 
-def shrinks_while_up(snapshot: Snapshot, plan: Plan) -> bool:
-    """Whether replicas are leaving after a peak. That has no deadline, and counts for ``handback.timeout`` at most."""
+def is_resizing(snapshot: Snapshot, plan: Plan) -> bool:
+    """Whether replicas are coming or leaving after a write, for ``handback.timeout`` at most.
+
+    The end of a peak, and growth to the inactive size, have no deadline by which the target would be read again.
+    """
     written = snapshot.now if plan.write else strict_instant(snapshot.stored.get("lastWriteTime"))
-    if not plan.up or written is None or isinstance(snapshot.target, Unusable):
+    existing = None if isinstance(snapshot.target, Unusable) else snapshot.target.existing
+    if written is None or existing is None:
         return False
-    return (snapshot.target.existing or 0) > plan.high and snapshot.now < written + _timeout(snapshot)
+    return not plan.low <= existing <= plan.high and snapshot.now < written + _timeout(snapshot)
 
 
 def _timeout(snapshot: Snapshot) -> timedelta:
@@ -121,8 +125,15 @@ def _with_window_end(snapshot: Snapshot, plan: Plan, times: Timeliness) -> Timel
         return times if withdrawn else replace(times, close=stored)
     # An outage that lasts from one window into the next leaves the target at its active capacity all day.
     deadline = _new_deadline(snapshot)
-    stayed = snapshot.now - deadline > _READ_TOLERANCE and plan.blocker is None and not plan.changes
+    stayed = snapshot.now - deadline > _READ_TOLERANCE and plan.blocker is None and _is_still_up(snapshot, plan)
     return replace(times, close=close, missed=deadline if stayed else None)
+
+
+def _is_still_up(snapshot: Snapshot, plan: Plan) -> bool:
+    """Whether the target has the size of an open window, which a peak can make another one than is wanted now."""
+    target = snapshot.target
+    is_raised = isinstance(target, Target) and (target.value or 0) > Sizes.of(snapshot.spec).inactive.max
+    return is_raised or not plan.changes
 
 
 def _held_past_close(snapshot: Snapshot, plan: Plan, times: Timeliness) -> Timeliness:

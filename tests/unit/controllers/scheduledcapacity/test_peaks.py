@@ -43,6 +43,7 @@ async def test_the_greatest_active_peak_counts_only_while_the_pool_is_wanted():
             assert replicas_of(rig) == size
         assert rig.status["size"] == {"min": 8, "max": 8, "cause": "Peak", "name": "a"}
         assert "corrections" not in rig.status
+        assert any("at 8, by peak a" in each["note"] for each in rig.events("ScheduleActive"))
         rig.of(TIDES, "a").delete()
         await asyncio.sleep(2)
         assert (replicas_of(rig), rig.state("PeaksResolved")) == (8, ("False", "ProviderNotFound"))
@@ -171,3 +172,11 @@ async def test_a_range_from_zero_without_a_node_has_no_hours_and_no_missed_start
         await say(rig, "tide", False)
         [totals] = read_history(rig.status["history"]).totals(rig.cluster.clock.now()).values()
         assert (totals.ready_seconds, totals.activations, totals.missed_starts) == (0, 1, 0)
+
+
+@pytest.mark.contract("E1", "E11")
+async def test_growth_to_the_inactive_size_is_seen_within_ten_seconds():
+    async with running(scaling(capacity={"activeValue": 5, "inactiveValue": 2}), active=False) as rig:
+        rig.of(POOLS).patch(status={"replicas": 2, "readyReplicas": 2})
+        await asyncio.sleep(11)
+        assert rig.status["readyReplicas"] == 2

@@ -163,6 +163,7 @@ def totals_after(*readings):
         pytest.param([(200, DOWN, at(8)), (203, DOWN, at(2))], 133, 0, id="outage over the close"),
         pytest.param([(200, DOWN, at(8, in_use=0))], 130, 0, id="back with the late write"),
         pytest.param([(900, open_until(1500), at(8))], 830, 0, id="outage until the next window"),
+        pytest.param([(900, open_until(1500), at(20))], 830, 0, id="the same at the size of a peak"),
         pytest.param([(30, MISSING, at(8)), (90, DOWN, at(8)), (91, DOWN, at(2))], 21, 0, id="failed schedule"),
         pytest.param([(60, DOWN, at(8)), (200, DOWN, at(2))], 0, 1, id="outage over the deadline"),
         pytest.param([(30, open_until(200), at(8)), (200, DOWN, at(8, in_use=0))], 0, 0, id="close moved"),
