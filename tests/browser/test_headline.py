@@ -56,7 +56,7 @@ def test_the_headline_says_how_many_are_lent_at_night_and_how_many_are_back_in_t
     expect(page.locator(".figure")).to_have_text("11 of 13 lent, 1 not ready")
     expect(page.locator(".besides")).to_contain_text("1 of 1 back")
     expect(row(page, "lab")).to_contain_text("10 of 12 lent, 1 not ready")
-    expect(row(page, "batch")).to_contain_text("Lent until Wed 07:00")
+    expect(row(page, "batch")).to_contain_text("Up (3, by schedule nights)")
 
     site.skip_to(november(25, 7, 4))
     expect(page.locator(".figure")).to_have_text("12 of 14 back, 2 late")
@@ -65,7 +65,7 @@ def test_the_headline_says_how_many_are_lent_at_night_and_how_many_are_back_in_t
     unhealthy = ["lab-7", "lab-11", "lab-5"]
     expect(names).to_have_text(["nights", "lab", *unhealthy, "batch capacity", "weekend", "gpu", *idle])
     # Neither the disabled host nor the machine that cannot launch is promised.
-    changes = ["9 machines and 1 capacity start", "9 machines stop", "1 capacity stops"]
+    changes = ["1 capacity is resized", "9 machines start", "9 machines stop"]
     expect(coming.locator(".name b")).to_have_text(changes)
     assert violations(page) == []
 
@@ -74,7 +74,7 @@ def test_the_headline_says_how_many_are_lent_at_night_and_how_many_are_back_in_t
         expect(found).to_have_text(["lab-7", "lab-11"])
 
     row(page, "batch").click()
-    for text in ("MachineDeployment/batch", "fivespot why scap/batch -n default", "Lent for 12 h"):
+    for text in ("MachineDeployment/batch", "fivespot why scap/batch -n default", "Up for 12 h"):
         expect(page.get_by_role("dialog")).to_contain_text(text)
     assert violations(page) == []
     phone = visit(site.address(), **PHONE)

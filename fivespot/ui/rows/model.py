@@ -197,6 +197,7 @@ class CapacityRow(MachineRow, frozen=True, tag="capacity"):
     :param size: the size that is wanted, with its cause.
     :param next_size: what happens at ``next_at``; ``next_up`` says whether it grows then.
     :param overridden: it has an override that is not over, of which the forecast of its schedule knows nothing.
+    :param peaks: the schedules of its peaks, as ``KIND/NAME``.
     """
 
     kind: str = ""
@@ -208,6 +209,7 @@ class CapacityRow(MachineRow, frozen=True, tag="capacity"):
     next_up: bool = False
     next_size: str = ""
     overridden: bool = False
+    peaks: tuple[str, ...] = ()
 
 
 class ScheduleRow(_Row, frozen=True, tag="schedule"):

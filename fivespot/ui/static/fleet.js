@@ -2,7 +2,7 @@
 
 import { badge, count, counted, dot, h, number, sentence } from "./dom.js";
 import { answers, inWords, rest } from "./headline.js";
-import { comingChanges, compare, LABELS, status } from "./model.js";
+import { comingChanges, compare, isPool, LABELS, status } from "./model.js";
 import { causeOf, filterFor, problemOf, PROBLEMS, rank, worstFirst } from "./problems.js";
 import { href, panelHref } from "./route.js";
 import { DAY, relative } from "./time.js";
@@ -47,7 +47,7 @@ export function summary(groups, chosen, view) {
       other && h("p.besides", `On other schedules: ${inWords(other)}`),
       h(
         "div.chips",
-        countWords(machines).map(({ word, n }) => chip(chosen, "word", word, sentence(word), n)),
+        countWords(machines).map(({ word, shown, n }) => chip(chosen, "word", word, sentence(shown), n)),
       ),
     ),
     attention(groups, machines, chosen, view),
@@ -63,16 +63,18 @@ function nextChanges(groups, { zone, now }) {
   const isBlocked = groups.some(({ machines }) => machines.some(({ blocker }) => blocker));
   if (!changes.length) return h("p.calm", isBlocked ? "No change can be foreseen." : "No change is scheduled.");
   changes.sort((a, b) => a.at - b.at);
-  const waves = [...Map.groupBy(changes, ({ at, up }) => `${at} ${up}`).values()].slice(0, LISTED);
+  const keyOf = ({ at, up, row }) => `${at} ${up} ${row.type}`;
+  const waves = [...Map.groupBy(changes, keyOf).values()].slice(0, LISTED);
   const entry = (wave) => {
-    const [{ at, up, schedule }] = wave;
+    const [{ at, up, schedule, row }] = wave;
     const more = new Set(wave.map((change) => change.schedule)).size - 1;
-    const who = counted(wave.map(({ row }) => row)).join(" and ");
-    const what = `${who} ${up ? "start" : "stop"}${wave.length === 1 ? "s" : ""}`;
+    const [who] = counted(wave.map((change) => change.row));
+    const [one, several] = isPool(row) ? ["is resized", "are resized"] : up ? ["starts", "start"] : ["stops", "stop"];
+    const what = `${who} ${wave.length === 1 ? one : several}`;
     const where = `${schedule.namespace}/${schedule.name}${more ? ` and ${more} more` : ""}`;
     return h(
       "a.entry",
-      { "data-key": `${at} ${up}`, href: panelHref(schedule) },
+      { "data-key": keyOf(wave[0]), href: panelHref(schedule) },
       h(`i.arrow.${up ? "up" : "down"}`),
       h("span.name", h("b", what), h("small", where)),
       h("span.when", h("b", zone.brief(at, now)), h("small", relative(at, now))),
@@ -142,7 +144,8 @@ export function fleetTable(groups, { zone, now }) {
   const clusters = [...Map.groupBy(all, (m) => `${m.namespace} ${m.cluster}`)].sort(([a], [b]) => compare(a, b));
   const line = ([key, machines]) => {
     const [{ namespace, cluster }] = machines;
-    const next = machines.reduce((first, { change }) => (change && !(first?.at <= change.at) ? change : first), null);
+    const first = machines.reduce((found, row) => (row.change && !(found?.change.at <= row.change.at) ? row : found), null);
+    const next = first?.change;
     const problems = PROBLEMS.map((problem) => {
       const n = withProblem(machines, problem).length;
       const link = {
@@ -156,17 +159,17 @@ export function fleetTable(groups, { zone, now }) {
       "tr",
       { "data-key": key },
       h("th", { scope: "row" }, h("a", { href: href({ view: "", namespace }) }, namespace)),
-      h("td", h("a", { href: href({ view: "", namespace, cluster }) }, cluster || (machines.every(({ type }) => type === "capacity") ? "Pools" : "(none)"))),
+      h("td", h("a", { href: href({ view: "", namespace, cluster }) }, cluster || (machines.every(isPool) ? "Pools" : "(none)"))),
       h(
         "td.now",
         answers(machines).map((answer) => h("div", h("b", number(answer.n)), rest({ ...answer, exceptions: [] }), meter(answer))),
       ),
-      h("td", h("small", countWords(machines).map(({ word, n }) => `${number(n)} ${word}`).join(" · "))),
+      h("td", h("small", countWords(machines).map(({ shown, n }) => `${number(n)} ${shown}`).join(" · "))),
       problems,
       h(
         "td",
         next
-          ? [`${next.up ? "Start" : "Stop"} ${zone.brief(next.at, now)} `, h("small", relative(next.at, now))]
+          ? [`${isPool(first) ? "Resize" : next.up ? "Start" : "Stop"} ${zone.brief(next.at, now)} `, h("small", relative(next.at, now))]
           : h("span.muted", "No change"),
       ),
     );

@@ -34,7 +34,8 @@ const SHORT_NAME = 12;
 export const compare = new Intl.Collator("en", { numeric: true }).compare;
 export const isActive = (schedule) => schedule.state === "active" || schedule.state === "forced-on";
 export const hasVerdict = (schedule) => schedule.state !== "unresolved" && schedule.state !== "unknown";
-export const isLendable = (row) => row.type === "machine" || row.type === "capacity";
+export const isPool = (row) => row.type === "capacity";
+export const isLendable = (row) => row.type === "machine" || isPool(row);
 export const followsSchedule = (machine) => !machine.cause && !machine.held && hasVerdict(machine.parent);
 /** A pause, the stop or a hold keeps it as it is, and no end is known. */
 export const isFrozen = (machine) => machine.paused && !machine.held_until;
@@ -51,7 +52,7 @@ export const verdictWord = (active, reason) =>
 export function status(row) {
   const { problem, state, reason, pinned, word } = row;
   if (problem) return { tone: problem.kind, label: problem.label ?? LABELS[problem.kind] };
-  if (row.type === "capacity") return { tone: state, label: pinned || row.label[0].toUpperCase() + row.label.slice(1) };
+  if (isPool(row)) return { tone: state, label: pinned || row.label[0].toUpperCase() + row.label.slice(1) };
   if (word === LENT && state === "grace") return { tone: state, label: "Lent (grace)" };
   if (word === BACK) return { tone: "down", label: pinned || LABELS.down };
   if (word === LENT_BY_OTHER) return { tone: "down", label: "Lent by another" };
@@ -67,7 +68,7 @@ export function link(rows) {
   for (const row of rows.values()) {
     if (row.type === "forecast") row.coming ??= row.lendings.map(readLending);
     if (row.type === "schedule")
-      schedules.set(row.id, { ...row, outlook: rows.get(`${row.id}/outlook`), machines: [] });
+      schedules.set(row.id, { ...row, outlook: rows.get(`${row.id}/outlook`), machines: [], peakOf: [] });
   }
   for (const row of rows.values()) {
     if (!isLendable(row)) continue;
@@ -77,6 +78,7 @@ export function link(rows) {
     row.future = rows.get(row.forecast);
     row.siblings = (row.other_names ?? []).map((other) => rows.get(other)).filter(Boolean);
     row.parent.machines.push(row);
+    for (const peak of row.peaks ?? []) schedules.get(`${row.namespace}/${peak}`)?.peakOf.push(row);
   }
   const sorted = [...schedules.values()].sort((a, b) => compare(a.namespace, b.namespace) || compare(a.name, b.name));
   for (const { machines } of sorted) markDifferences(machines.sort((a, b) => compare(a.name, b.name)));
@@ -105,7 +107,7 @@ function readLending([start, close, unwanted, drain, gone, promised]) {
 function placeholder(id) {
   const [namespace, kind, name] = id.split("/");
   const message = "the schedule does not exist, or you may not list its kind";
-  return { type: "schedule", id, namespace, kind, name, message, state: "unknown", machines: [] };
+  return { type: "schedule", id, namespace, kind, name, message, state: "unknown", machines: [], peakOf: [] };
 }
 
 /** Set `shownProblems`, the most urgent of them as `problem`, and `change` of every schedule and machine, as of `now`. */
@@ -117,7 +119,7 @@ export function assess(schedules, now) {
     for (const machine of schedule.machines) {
       machine.shownProblems = machine.shown ?? [];
       machine.problem = machine.shownProblems[0];
-      machine.change = (machine.type === "capacity" ? nextSize(machine, now) : comingChanges(machine, now, 1))[0] ?? null;
+      machine.change = comingChanges(machine, now, 1)[0] ?? null;
     }
   }
 }
@@ -127,7 +129,7 @@ const nextSize = ({ next_at: at, next_up: up = false }, now) => (at > now ? [{ a
 
 /** When a machine comes and goes, as far as that is known: at most `most` times {at, up}. */
 export function comingChanges(machine, now, most) {
-  if (machine.type === "capacity" && (machine.overridden || !machine.next_at)) return nextSize(machine, now);
+  if (isPool(machine)) return nextSize(machine, now);
   if (machine.state === "error" || isFrozen(machine) || isStranded(machine)) return [];
   const inGrace = machine.state === "grace" && machine.cleanup > now;
   if (!hasForecast(machine)) {

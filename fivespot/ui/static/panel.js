@@ -170,7 +170,7 @@ function schedule(row, view) {
       fact("Last change", row.since && moment(row.since, view)),
       fact("Next change", row.change && moment(row.change.at, view)),
       fact("Time zone", row.outlook?.zone),
-      fact("Followed by", counted(row.machines).join(" and ")),
+      fact("Followed by", counted([...new Set([...row.machines, ...row.peakOf])]).join(" and ")),
       fact("Forecast", end > now ? `Until ${zone.brief(end, now)}` : "None", h("small", sentence(zone.text(beyond, now)))),
     ]),
     section("Next windows", "ol.ladder", coming.map(window)),

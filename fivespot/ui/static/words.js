@@ -18,6 +18,10 @@ export const ORDINARY = [LENT, JOINING, RETURNING, BACK, LENT_BY_OTHER];
 export const FAULTY = [LATE, NOT_CONFIRMED, WITHOUT_MANAGER, WITHOUT_CLUSTER_API, NOT_READY];
 const ORDER = [...ORDINARY, ...FAULTY, UNREACHABLE, NOT_REPORTED];
 
+const OF_POOLS = { [LENT]: "up", [JOINING]: "growing", [RETURNING]: "shrinking", [BACK]: "scaled down" };
+/** A word as it is shown for some rows. Where all are pools, it is that of pool_word in views/pools.py. */
+export const shownWord = (word, rows) => (rows.every(({ type }) => type === "capacity") && OF_POOLS[word]) || word;
+
 export const BLOCKER = {
   manager: "NotReported",
   schedule: "ScheduleOverdue",
@@ -37,9 +41,9 @@ export function servers(machines) {
   return [...byServer.values()].map((rows) => rows.toSorted((a, b) => precedence(a) - precedence(b))[0]);
 }
 
-/** Count the servers of machines by their words, the ordinary ones first: [{word, n}]. */
+/** Count the servers of machines by their words, the ordinary ones first: [{word, shown, n}]. */
 export function countWords(machines) {
   const counts = new Map(ORDER.map((word) => [word, 0]));
   for (const { word } of servers(machines)) counts.set(word, (counts.get(word) ?? 0) + 1);
-  return [...counts].filter(([, n]) => n).map(([word, n]) => ({ word, n }));
+  return [...counts].filter(([, n]) => n).map(([word, n]) => ({ word, shown: shownWord(word, machines), n }));
 }
