@@ -20,7 +20,7 @@ from fivespot.lending.controls import Want
 from fivespot.lending.former_names import is_leaving
 from fivespot.lending.health import REPORT_TIMEOUT, Announced, Health, health_of
 from fivespot.lending.inputs import last_edit, read_inputs
-from fivespot.lending.kinds import CAPACITIES, MACHINES, Children, LendableKind, ScheduleId
+from fivespot.lending.kinds import CAPACITIES, MACHINES, Children, LendableKind, ScheduleId, peak_schedules
 from fivespot.lending.owners import Owners, owners_of
 from fivespot.lending.problems import Code, Problem, cannot_scale
 from fivespot.lending.set_counts import describe_changes
@@ -180,6 +180,7 @@ class LendingSummary(ServerState):
     """An object of any lendable kind, without its embedded specs.
 
     :param set_name: of the set that a machine belongs to.
+    :param peaks: the schedules of a capacity's peaks.
     :param left_set: its set no longer lists it.
     :param unhealthy_members: the members of a set that have a problem, the worst first.
     :param member_words: the state word of each member of a set, the worst first.
@@ -190,9 +191,15 @@ class LendingSummary(ServerState):
     schedule: ScheduleId
     set_name: str
     owners: Owners
+    peaks: tuple[ScheduleId, ...] = ()
     left_set: bool = False
     unhealthy_members: tuple[LendingSummary, ...] = ()
     member_words: tuple[str, ...] = ()
+
+    @property
+    def schedules(self) -> tuple[ScheduleId, ...]:
+        """Every schedule that it refers to."""
+        return self.schedule, *self.peaks
 
     @property
     def urgency(self) -> Urgency:
@@ -325,6 +332,7 @@ def summarize(kind: LendableKind, obj: Object) -> LendingSummary:
         set_name=head.labels.get(names.LABEL_SET, "") if kind is MACHINES else "",
         owners=owners_of(mapping_at(body, "spec")),
         inputs=read_inputs(head, body, status),
+        peaks=tuple(peak_schedules(head.namespace, body)),
         left_set=names.LABEL_SET in head.labels and not head.deleting and is_leaving(head),
     )
 

@@ -34,7 +34,7 @@ from fivespot.views.summaries import (
     summarize_schedule,
 )
 from fivespot.views.urgency import Urgency
-from fivespot.views.wording import natural, stable_word
+from fivespot.views.wording import listed, natural, stable_word
 
 
 @dataclass(slots=True)
@@ -65,11 +65,11 @@ _Lendings = list[tuple[LendingSummary, Object]]
 
 async def whole_tree(reader: ClusterReader, namespace: str | None) -> list[Branch]:
     """Return a branch for each schedule, also for one that something refers to and that does not exist."""
-    listed = await list_schedules(reader, namespace)
-    unlisted = [_unreadable(kind, Key(namespace or "", "*"), error) for kind, error in listed.errors.items()]
+    found = await list_schedules(reader, namespace)
+    unlisted = [_unreadable(kind, Key(namespace or "", "*"), error) for kind, error in found.errors.items()]
     machines = await reader.machines(namespace)
     lendings = await _lendings(reader, namespace, machines)
-    return await _roots(reader, list(listed.objects), lendings, machines) + unlisted
+    return await _roots(reader, list(found.objects), lendings, machines) + unlisted
 
 
 async def tree_of(reader: ClusterReader, resource: Resource, obj: Object) -> list[Branch]:
@@ -79,7 +79,7 @@ async def tree_of(reader: ClusterReader, resource: Resource, obj: Object) -> lis
     machines = await reader.machines(namespace) if kind is None or kind.children is Children.MEMBERS else []
     if kind is None:
         schedule = ScheduleId(namespace, resource.kind, name)
-        followers = [each for each in await _lendings(reader, namespace, machines) if each[0].schedule == schedule]
+        followers = [each for each in await _lendings(reader, namespace, machines) if schedule in each[0].schedules]
         return await _roots(reader, [schedule], followers, machines)
     members = [(summarize(MACHINES, each), each) for each in machines if set_of(each) == obj.key]
     return await _roots(reader, [], [(summarize(kind, obj), obj), *members], machines)
@@ -98,8 +98,9 @@ async def _roots(
 
     :param machines: all ScheduledMachines of their namespaces, if those have been listed.
     """
-    now, named = await reader.now(), {*schedules, *(summary.schedule for summary, _ in lendings)}
+    now, named = await reader.now(), {*schedules, *(each for summary, _ in lendings for each in summary.schedules)}
     roots = {schedule: await _schedule(reader, schedule, now) for schedule in sorted(named, key=natural)}
+    _name_peaks(roots, [summary for summary, _ in lendings])
     sets: dict[tuple[ScheduleId, Key], Branch] = {}
     lending_reader = LendingReader(reader, now, await reader.leaders(now), machines)
     timed = [await lending_reader.complete(each) for each, _ in lendings]
@@ -117,6 +118,16 @@ async def _roots(
     for root in roots.values():
         root.children.sort(key=lambda lending: lending.urgency)
     return list(roots.values())
+
+
+def _name_peaks(roots: dict[ScheduleId, Branch], lendings: list[LendingSummary]) -> None:
+    """Say of each schedule whose peak it is. A capacity itself hangs only below its own schedule."""
+    pools: dict[ScheduleId, list[str]] = {}
+    for each in lendings:
+        for peak in each.peaks:
+            pools.setdefault(peak, []).append(each.name)
+    for peak, users in pools.items():
+        roots[peak].detail = "; ".join(filter(None, (roots[peak].detail, f"a peak of {listed(users)}")))
 
 
 async def _schedule(reader: ClusterReader, schedule: ScheduleId, now: datetime) -> Branch:

@@ -11,7 +11,7 @@ from fivespot.contract.late import HELD_PAST_CLOSE
 from fivespot.lending.causes import CauseKeys
 from fivespot.lending.health import NOT_UP, REPORT_TIMEOUT
 from fivespot.lending.inputs import last_edit
-from fivespot.lending.kinds import MACHINES, Children, LendableKind
+from fivespot.lending.kinds import CAPACITIES, MACHINES, Children, LendableKind
 from fivespot.lending.problems import Code, Problem, Severity, describe_risk
 from fivespot.lending.state import State
 from fivespot.lending.status import Status
@@ -22,6 +22,7 @@ from fivespot.views.blockers import Blocker
 from fivespot.views.leaders import CLUSTER_API_LEASE, NO_LAPSE, Leaders
 from fivespot.views.opening_margin import MARGIN_TOO_SHORT, Margin
 from fivespot.views.plain_words import plain
+from fivespot.views.pools import pool_word
 from fivespot.views.reader import ClusterReader, list_schedules, optional_lendings, with_fault_below
 from fivespot.views.related import LendingReader
 from fivespot.views.shown_problems import problem_line
@@ -178,7 +179,9 @@ async def check_machines(scope: Scope, result: CheckResult) -> None:
     result.findings.sort(key=lambda finding: finding.rank)
     if len(reclaimed) > _LISTED:
         reclaimed[_LISTED:] = [f"{len(reclaimed) - _LISTED} more reclaimed"]
-    result.summary = "; ".join([f"{count(len(machines), 'machine')}, none failed or stuck", *reclaimed])
+    pools = sum(kind is CAPACITIES for kind, _ in others)
+    checked = count(len(machines), "machine") + f" and {count(pools, 'pool')}" * bool(pools)
+    result.summary = "; ".join([f"{checked}, none failed or stuck", *reclaimed])
 
 
 def _check_margin(machine: LendingSummary, margin: Margin | None, result: CheckResult) -> None:
@@ -243,7 +246,8 @@ def _finding_text(lending: LendingSummary, problem: Problem) -> str:
     if problem.code is Code.AT_RISK:
         fault = describe_risk(fault, lending.status.handback_deadline)
     said = (sentence(text) for text in (fault, _delay_cause(lending, problem)) if text)
-    return " ".join((f"{subject} is {lending.word}.", *said))
+    word = pool_word(lending) if lending.kind is CAPACITIES else lending.word
+    return " ".join((f"{subject} is {word}.", *said))
 
 
 def _blocking(lending: LendingSummary) -> Problem | None:

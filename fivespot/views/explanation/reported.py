@@ -9,12 +9,12 @@ from typing import Any, Final, NamedTuple
 
 from fivespot.api import Phase, Reason, names
 from fivespot.api.names import CapacityCondition, CapacityReason
-from fivespot.contract.late import HANDBACK_OVERDUE
+from fivespot.contract.late import HANDBACK_OVERDUE, HELD_PAST_CLOSE
 from fivespot.lending.causes import CauseKeys, grouped
 from fivespot.lending.health import OutOfDateReason
 from fivespot.lending.kinds import CAPACITIES, Children
 from fivespot.lending.pool_size import read_size
-from fivespot.lending.problems import REMARKS, Code, cannot_scale
+from fivespot.lending.problems import REMARKS, SCHEDULE_MISSING, Code, cannot_scale
 from fivespot.lending.status import HostNote
 from fivespot.runtime import ApiError, ConfigError, Object
 from fivespot.runtime.objects import rfc3339
@@ -188,7 +188,7 @@ def _size(capacity: LendingSummary) -> str:
         counts = f"{target.in_use} in use" + ("" if target.ready is None else f" and {target.ready} ready")
     if capacity.health.problem(Code.OUT_OF_DATE):
         return f"had {counts} when its controller last reported" if counts else "has no current report"
-    if cannot_scale(capacity.status) or capacity.health.obstacle is not None:
+    if cannot_scale(capacity.status):
         return f"cannot scale its target, which has {counts}" if counts else "cannot scale its target"
     return f"has {counts}" if counts else "does not know how much of its target is in use"
 
@@ -235,10 +235,8 @@ def _remedies(subject: LendingSummary, schedule: ScheduleState, causes: list[Sha
     elif schedule.undecided or schedule_is_overdue:
         advice = f"see why the schedule {'has not changed' if schedule_is_overdue else 'gives no verdict'}"
         yield Remedy("ExplainSchedule", advice, f"fivespot why {subject.schedule}")
-    if health.first_problem is not None and health.first_problem.code is not Code.PEAK_UNRESOLVED:
-        yield from _target_remedies(subject)
-    if health.problem(Code.PEAK_UNRESOLVED):
-        yield Remedy("ListSchedules", "see the schedules of its peaks", f"fivespot tree -n {namespace}")
+    if subject.kind is CAPACITIES:
+        yield from _pool_remedies(subject)
     if causes and causes[0].reason != Reason.MEMBER_REFUSED:
         host = causes[0].hosts[0]
         yield Remedy("ExplainMachine", f"see what to do about {host}", f"fivespot why {namespace}/{host}")
@@ -246,6 +244,24 @@ def _remedies(subject: LendingSummary, schedule: ScheduleState, causes: list[Sha
         yield Remedy("ExplainMembers", "see all hosts", f"fivespot why -n {namespace} -l {names.LABEL_SET}={name}")
     if below and not below.is_cause:
         yield remedy_below(below)
+
+
+def _pool_remedies(capacity: LendingSummary) -> Iterator[Remedy]:
+    health, namespace = capacity.health, capacity.key.namespace
+    unresolved, late = health.problem(Code.NO_VERDICT), health.problem(Code.LATE)
+    if unresolved is not None and unresolved.reason in SCHEDULE_MISSING:
+        advice = "create its schedule, or correct spec.schedule; to see which there are"
+        yield Remedy("ListSchedules", advice, f"fivespot tree -n {namespace}")
+    is_held = late is not None and late.reason == HELD_PAST_CLOSE and not capacity.paused
+    if is_held:
+        command = f"fivespot override set {capacity.path} --off --until TIME"
+        yield Remedy("OverridePool", "to scale the pool down without its schedule until it is next needed", command)
+    problems = {each.code for each in health.needing_attention} - {Code.NO_VERDICT, Code.PEAK_UNRESOLVED}
+    if problems - {Code.OUT_OF_DATE, *[Code.LATE] * is_held}:
+        yield from _target_remedies(capacity)
+    if health.problem(Code.PEAK_UNRESOLVED):
+        advice = "repair the schedule of that peak, or remove the peak; to see the schedules"
+        yield Remedy("ListSchedules", advice, f"fivespot tree {capacity.path}")
 
 
 def _target_remedies(capacity: LendingSummary) -> Iterator[Remedy]:

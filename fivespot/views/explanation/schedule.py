@@ -35,7 +35,7 @@ class ScheduleExplanation:
     :param overrides: a line for each entry of ``spec.overrides``.
     :param sources: the state of each schedule that it refers to.
     :param machines: the ScheduledMachines that refer to it; None if they cannot be listed.
-    :param others: the sets and capacities that refer to it, as far as they can be listed.
+    :param others: the sets and capacities that refer to it, also by a peak, as far as they can be listed.
     """
 
     schedule: ScheduleSummary
@@ -103,7 +103,7 @@ async def explain_schedule(
         found, _ = await optional_lendings(reader, obj.head.namespace)
         lendings += [summarize(kind, other) for kind, other in found]
     lending_reader = LendingReader(reader, now, await reader.leaders(now), listed or ())
-    users = [await lending_reader.complete(each) for each in lendings if each.schedule == schedule.id]
+    users = [await lending_reader.complete(each) for each in lendings if schedule.id in each.schedules]
     machines = None if listed is None else tuple(each for each in users if each.kind is MACHINES)
     others = tuple(each for each in users if each.kind is not MACHINES)
     remedies = tuple(dict.fromkeys(_remedies(resource, schedule, sources, machines or (), now)))

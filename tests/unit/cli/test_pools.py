@@ -11,8 +11,8 @@ from fivespot.api.scheduledcapacity import SCHEDULED_CAPACITIES
 from fivespot.cli.shared.cluster import flags
 from fivespot.runtime import Resource
 from fivespot.testing.virtual_time import VirtualTimeLoop
-from simulation.pool_site import hours, pool_site, window
-from support.capacities import POOLS, pool_crd, scaling
+from simulation.pool_site import HOURS, hours, pool_site, window
+from support.capacities import POOLS, RANGES, pool_crd, scaling
 
 PEAK = {"activeValue": 3, "peaks": [{"schedule": hours("rush"), "value": 9}]}
 
@@ -25,8 +25,9 @@ def site(monkeypatch):
         async def host():
             async with AsyncExitStack() as stack:
                 site = await stack.enter_async_context(pool_site("2027-03-02T11:30Z", runner))
-                for manager in (site.providers(), site.fleet()):
-                    await stack.enter_async_context(manager)
+                site.managers = {
+                    name: await stack.enter_async_context(getattr(site, name)()) for name in ("providers", "fleet")
+                }
                 started.set_result(site)
                 await stop.wait()
 
@@ -112,6 +113,56 @@ def test_why_tree_and_timeline_give_the_size_the_next_size_and_their_causes(site
     assert "by peak rush" in rig.run("timeline scap/a").stdout
 
 
+@pytest.mark.contract("E13", "E15")
+def test_the_advised_override_scales_down_a_pool_that_a_dead_provider_holds(site):
+    rig = site.rig
+    rig.do(site.managers["providers"].kill())
+    rig.wait(45 * 60)
+    remedies = {each["code"]: each["command"] for each in rig.json("why scap/a")["remedies"]}
+    assert list(remedies) == ["ExplainSchedule", "OverridePool", "ListSchedules"]
+    answer = rig.json(remedies["OverridePool"].removeprefix("fivespot ").replace("TIME", "08:00"))
+    assert (answer["written"], answer.get("warning")) == (True, None)
+    rig.wait(5)
+    assert sizes(site) == [0, 40]
+
+
+def test_an_override_warns_if_no_controller_has_taken_up_the_last_one(site):
+    rig = site.rig
+    rig.do(site.managers["fleet"].kill())
+    rig.run("override set scap/b --off --for 5m")
+    rig.wait(120)
+    assert "no controller" in rig.json("override set scap/b --off --for 10m")["warning"]
+
+
+def test_an_override_moves_a_pool_that_was_left_to_another_writer(site):
+    rig = site.rig
+    for _ in range(3):
+        rig.of(POOLS, "b").edit(replicas=50)
+        rig.wait(65)
+    assert "may undo" in rig.json("override set scap/b --off")["warning"]
+    rig.wait(5)
+    assert sizes(site) == [3, 0]
+
+
+def test_the_views_connect_a_pool_with_the_schedule_of_its_peak(site):
+    rig = site.rig
+    assert [each["name"] for each in rig.json("why tbss/rush")["usedBy"]] == ["scap/a"]
+    assert "a peak of scap/a" in rig.run("tree tbss/rush").stdout
+    rig.of(HOURS, "rush").delete()
+    rig.wait(5)
+    [remedy] = rig.json("why scap/a")["remedies"]
+    shown = rig.run(remedy["command"].removeprefix("fivespot ")).stdout.splitlines()
+    assert any(line.startswith("TimeBasedSpotSchedule/rush") and "not found" in line for line in shown)
+    assert "does not exist" in rig.json("timeline scap/a")["pools"][0]["notes"][0]
+    assert "scap/a is up" in rig.run("doctor --check machines").stdout
+
+
+def test_the_remedy_for_a_mistyped_schedule_does_not_lead_to_the_target(site):
+    site.add_pool("typo", {"activeValue": 3}, schedule="ofice")
+    site.rig.wait(5)
+    assert [each["code"] for each in site.rig.json("why scap/typo")["remedies"]] == ["ListSchedules"]
+
+
 def test_why_all_includes_pools(site):
     assert site.rig.run("why --all").exit_code == 0
     site.rig.api.create(scaling("broken", schedule=hours("office")))
@@ -145,3 +196,33 @@ def test_doctor_finds_a_version_with_which_a_pool_would_not_come_back(site, vers
     rig.api.create(scaling("md", of=pools, schedule=hours("office")))
     rig.wait(90)
     assert ("PoolVersionSkew" in rig.run("doctor --check machines -o json").stdout) is found
+
+
+@pytest.mark.parametrize(
+    ("least", "annotated", "reported", "found"),
+    [
+        (0, (), False, True),
+        (0, ("cpu",), False, True),
+        (0, ("cpu", "memory"), False, False),
+        (0, (), True, False),
+        (1, (), False, False),
+    ],
+)
+def test_doctor_finds_a_pool_that_the_autoscaler_cannot_grow_from_zero(site, least, annotated, reported, found):
+    rig = site.rig
+    templates = Resource("infrastructure.cluster.x-k8s.io", "v1beta2", "cloudtemplates", "CloudTemplate")
+    rig.do(site.cluster.install(pool_crd(templates)))
+    rig.of(templates, "large").add({})
+    if reported:
+        rig.of(templates, "large").patch(status={"capacity": {"cpu": "8", "memory": "32Gi"}})
+    ranges = RANGES | {"activeRange": {"min": least, "max": 5}, "inactiveRange": {"min": 0, "max": 0}}
+    site.add_pool("auto", ranges)
+    target = rig.of(POOLS, "auto")
+    target.edit(
+        template={"spec": {"infrastructureRef": {"apiGroup": templates.group, "kind": templates.kind, "name": "large"}}}
+    )
+    target.annotate({f"capacity.cluster-autoscaler.kubernetes.io/{each}": "8" for each in annotated})
+    for _ in ("by day", "by night"):
+        rig.wait(60)
+        assert ("PoolCannotGrow" in rig.run("doctor --check machines -o json").stdout) is found
+        rig.named("auto").edit(overrides=[{"name": "night", "active": False, "until": "2027-03-02T11:50:00Z"}])

@@ -12,6 +12,7 @@ import click
 import msgspec
 
 from fivespot.api import Reason
+from fivespot.api.names import CLUSTER_API_GROUP
 from fivespot.cli.shared.cluster.dependencies import with_dependencies
 from fivespot.cli.shared.cluster.flags import (
     ClusterFlags,
@@ -34,8 +35,9 @@ from fivespot.providers.sdk import Override
 from fivespot.runtime import ApiError, ConfigError, Key, Object, Resource
 from fivespot.runtime.objects import rfc3339
 from fivespot.schedule import Zone
-from fivespot.views.reader import find_schedule
-from fivespot.views.summaries import summarize, summarize_machine, summarize_schedule
+from fivespot.views.leaders import Leaders
+from fivespot.views.reader import find_schedule, schedule_state
+from fivespot.views.summaries import LendingSummary, summarize, summarize_machine, summarize_schedule
 from fivespot.views.wall_clock import local
 
 from .deadlines import deadline_warning, opening_warning
@@ -135,30 +137,46 @@ def set_override(
 
 
 async def _outage_warning(session: Session, found: LiveSchedule, now: datetime, zone: Zone) -> str:
+    leaders, obj = await session.leaders(now), Object.parse(msgspec.json.encode(found.body))
     if found.is_capacity:
-        return _capacity_warning(found, now)
-    left, cluster_api_left = await session.leaders(now)
+        warning = _pool_warning(summarize(CAPACITIES, obj), leaders, now)
+    else:
+        warning = _schedule_warning(found, obj, leaders, now)
+    return in_one_zone(warning, lambda instant: f"{local(zone, instant):%a %Y-%m-%d %H:%M} {zone.name}")
+
+
+def _schedule_warning(found: LiveSchedule, obj: Object, leaders: Leaders, now: datetime) -> str:
+    left, cluster_api_left = leaders
     # Only a manager writes the status of a shipped kind, so a later report shows one with another Lease.
     reported = last_write(found.body, "status") if found.resource.kind in SHIPPED else None
     if left is not None and not (reported and reported > left + REPORT_TIMEOUT):
         cause = f"no manager has been running since {rfc3339(left)}"
-    elif stale := summarize_schedule(found.resource.kind, Object.parse(msgspec.json.encode(found.body))).staleness(now):
+    elif stale := summarize_schedule(found.resource.kind, obj).staleness(now):
         cause = f"its controller does not seem to run: {stale.message}"
     elif cluster_api_left is not None:
         cause = f"Cluster API has not been running since {rfc3339(cluster_api_left)}"
     else:
         return ""
-    cause = in_one_zone(cause, lambda instant: f"{local(zone, instant):%a %Y-%m-%d %H:%M} {zone.name}")
     return f"{cause}; no machine follows this change until that is repaired"
 
 
-def _capacity_warning(found: LiveSchedule, now: datetime) -> str:
-    capacity = summarize(CAPACITIES, Object.parse(msgspec.json.encode(found.body)))
+def _pool_warning(capacity: LendingSummary, leaders: Leaders, now: datetime) -> str:
+    """The manager's Lease says nothing here: a pool has a controller of its own, and its override needs no schedule."""
+    status, edited = capacity.status, capacity.inputs.edited
     if (missed := capacity.health.at(now, None).problem(Code.OUT_OF_DATE)) is not None:
-        return f"{missed.message}; the pool follows this change only once that is repaired"
-    if cannot_scale(capacity.status) and capacity.status.message_reason != Reason.AWAITING_SCHEDULE:
-        return f"the pool does not follow this change as things stand: {capacity.status.message}"
-    return ""
+        cause = missed.message
+    elif not capacity.health.current and edited is not None and now - edited > REPORT_TIMEOUT:
+        cause = f"no controller has reported on its edit of {rfc3339(edited)}"
+    elif status.raw.get("corrections"):
+        # The override is an edit, after which the controller tries again.
+        return "another writer has been changing the pool's size, and may undo this change"
+    elif cannot_scale(status) and status.message_reason != Reason.AWAITING_SCHEDULE:
+        return f"the pool does not follow this change as things stand: {status.message}"
+    elif leaders.cluster_api_left is not None and status.target_kind.group == CLUSTER_API_GROUP:
+        cause = f"Cluster API has not been running since {rfc3339(leaders.cluster_api_left)}"
+    else:
+        return ""
+    return f"{cause}; the pool follows this change only once that is repaired"
 
 
 async def _handback_warning(
@@ -338,5 +356,7 @@ async def _with_sources(session: Session, found: LiveSchedule, obj: Object) -> L
         if (schedule := await find_schedule(session, found.schedule_id)) is not None:
             resource = find_kind(await session.schedule_kinds(), found.schedule_id.kind)
             follows = await _with_sources(session, LiveSchedule(resource, schedule.key, schedule.decode()), schedule)
-            return replace(found, follows=follows)
+            now = await session.now()
+            summary = (await schedule_state(session, found.schedule_id, now)).summary
+            return replace(found, follows=follows, is_held=bool(summary and summary.staleness(now)))
     return found

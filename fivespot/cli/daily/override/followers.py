@@ -8,7 +8,7 @@ from typing import NamedTuple
 
 from fivespot.cli.shared.cluster.read_ahead import together
 from fivespot.cli.shared.cluster.session import Session
-from fivespot.lending.kinds import CAPACITIES, ScheduleId, peak_schedules
+from fivespot.lending.kinds import CAPACITIES, ScheduleId
 from fivespot.providers.references import Target, negated_by
 from fivespot.runtime import ApiError, ConfigError, Object
 from fivespot.views.summaries import LendingSummary, summarize, summarize_machine, summarize_schedule
@@ -57,8 +57,7 @@ async def followers_of(session: Session, schedule: ScheduleId) -> Followers:
             with suppress(ApiError):
                 for obj in await session.objects(CAPACITIES.resource, namespace):
                     pool = summarize(CAPACITIES, obj)
-                    followed = {pool.schedule, *peak_schedules(namespace, obj.decode(truncate=True))}
-                    pools += name(pool) if followed & schedules else []
+                    pools += name(pool) if schedules.intersection(pool.schedules) else []
     return Followers(machines, pools)
 
 

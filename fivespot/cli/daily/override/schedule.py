@@ -39,6 +39,7 @@ class LiveSchedule:
 
     :param sources: the objects that it depends on, if they could be read.
     :param follows: the schedule of a ScheduledCapacity, if that could be read.
+    :param is_held: that schedule has stopped reporting, so the capacity holds a verdict that its hours do not give.
     """
 
     resource: Resource
@@ -46,6 +47,7 @@ class LiveSchedule:
     body: Mapping[str, Any]
     sources: Sequence[Mapping[str, Any]] = ()
     follows: LiveSchedule | None = None
+    is_held: bool = False
 
     @property
     def is_capacity(self) -> bool:
@@ -142,7 +144,7 @@ class LiveSchedule:
         for field, stops in STOPS.items():
             if self.spec.get(field) is stops:
                 return lambda _: Verdict(False, message=f"spec.{field}", final=True, foreseen=True)
-        if self.follows is None or (own := self.follows.rule(now)) is None:
+        if self.follows is None or self.is_held or (own := self.follows.rule(now)) is None:
             return None
         records = self.follows.records.values()
 

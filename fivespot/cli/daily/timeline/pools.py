@@ -9,6 +9,7 @@ from typing import Any, Final, NamedTuple
 import click
 
 from fivespot.api import InvalidObject, validate
+from fivespot.api.names import CapacityCondition
 from fivespot.api.scheduledcapacity import ScheduledCapacitySpec
 from fivespot.cli.shared.console import table
 from fivespot.cli.shared.zones import moment
@@ -25,6 +26,7 @@ from fivespot.schedule import Zone
 from fivespot.schedule.period import Period
 from fivespot.verdicts.override_spec import read_records
 from fivespot.views.pools import cause_of
+from fivespot.views.wording import sentence
 
 _ROWS: Final = 62
 
@@ -73,6 +75,8 @@ def pool_timelines(
             raise ConfigError(f"{CAPACITIES.resource.kind} {name}: {error}") from error
         status, peaks = Status(body.get("status")), {}
         notes = [f"It is not scaled as things stand: {status.message}"] if cannot_scale(status) else []
+        if (unresolved := status.condition(CapacityCondition.PEAKS_RESOLVED)).is_false:
+            notes.append(sentence(unresolved.message))
         for reference, _ in Sizes.of(spec).peaks:
             found = find(schedules, namespace, reference.kind, reference.name)
             if (forecast := _forecast_over(found, forecast_of, period)) is not None:

@@ -148,7 +148,8 @@ def _of_schedule(e: ScheduleExplanation, page: _Page) -> Iterator[str]:
     places = Counter(machine.word for machine in e.machines or ())
     machines = ", ".join(f"{number} {place}" for place, number in places.most_common()) or "none refers to it"
     yield from _wrapped(page, "Machines", machines if e.machines is not None else "cannot be listed")
-    yield from _list(page, "Used by", [each.name for each in e.others])
+    users = [each.name + ", for a peak" * (each.schedule != schedule.id) for each in e.others]
+    yield from _list(page, "Used by", users)
     yield from _remedies(page, "To do", e.remedies if page.details else e.remedies[:1])
 
 
