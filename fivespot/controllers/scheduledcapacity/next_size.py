@@ -42,7 +42,9 @@ def next_size(snapshot: Snapshot, plan: Plan) -> NextSize | None:
     is_overdue = schedule.change is not None and schedule.change <= now
     if is_overdue or not isinstance(snapshot.resolution, Resolved):
         return None
-    # A peak whose change is overdue holds its verdict, as one without a verdict does.
+    # A peak whose change is overdue holds its verdict, as one without a verdict does. Either may report at any time.
+    tentative = any(each.in_doubt or not isinstance(each.reading.resolution, Resolved) for each in plan.peaks)
+    tentative |= any(each <= now for each in changes)
     peaks = [each._replace(change=None) if each.change and each.change <= now else each for each in peaks]
     overrides = OverrideTimeline(plan.overrides.records, lambda _: None, now)
     edges = {edge for each in plan.overrides.records for edge in (each.start, each.end) if edge is not None}
@@ -50,7 +52,6 @@ def next_size(snapshot: Snapshot, plan: Plan) -> NextSize | None:
     def size_at(instant: datetime, beyond: bool | None = None) -> WantedSize:
         return _size_at(sizes, schedule, peaks, overrides, instant, beyond)
 
-    tentative = any(each.in_doubt for each in plan.peaks)
     for instant in sorted(each for each in changes | edges if each > now):
         for probe in (instant - datetime.resolution, instant):
             tentative |= size_at(probe, beyond=False).size != size_at(probe, beyond=True).size

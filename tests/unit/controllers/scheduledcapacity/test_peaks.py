@@ -180,3 +180,15 @@ async def test_growth_to_the_inactive_size_is_seen_within_ten_seconds():
         rig.of(POOLS).patch(status={"replicas": 2, "readyReplicas": 2})
         await asyncio.sleep(11)
         assert rig.status["readyReplicas"] == 2
+
+
+@pytest.mark.contract("E16")
+@pytest.mark.parametrize("deleted", [False, True])
+async def test_the_next_size_is_tentative_while_a_peak_holds_its_last_verdict(deleted):
+    async with running(peaked(a=20), active=False) as rig:
+        await say(rig, "tide", False, later(rig, 1000))
+        await say(rig, "a", True, None if deleted else later(rig, 10))
+        if deleted:
+            rig.of(TIDES, "a").delete()
+        await asyncio.sleep(120)
+        assert (rig.status["nextSize"]["max"], rig.status["nextSize"].get("tentative")) == (20, True)
