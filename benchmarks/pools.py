@@ -9,6 +9,7 @@ from __future__ import annotations
 import sys
 import time
 from concurrent.futures import ThreadPoolExecutor
+from functools import partial
 
 from controlplane import ControlPlane
 from controlplane.audit import WRITES, select
@@ -27,6 +28,7 @@ _MAX_GROWTH = 12
 _NAMESPACE = "default"
 _KIND = "Played"
 _REST = 60
+_SAMPLE = 30
 _MACHINE = {
     "clusterName": "prod",
     "bootstrap": {"dataSecretName": "join"},
@@ -55,11 +57,18 @@ def _add_pool(plane: ControlPlane, number: int) -> None:
 
 
 def _await_size(plane: ControlPlane, size: int) -> None:
-    def reached() -> bool:
-        found = plane.api.list(SCHEDULED_CAPACITIES.api_version, SCHEDULED_CAPACITIES.kind, _NAMESPACE)
-        return all(each["status"].get("writtenValue") == size for each in found)
+    """Wait until all pools are at a size. A list of thousands would slow the API server down, so most polls sample."""
+    kind = SCHEDULED_CAPACITIES.api_version, SCHEDULED_CAPACITIES.kind
 
-    eventually(reached, WAIT_TIMEOUT, what=f"all pools are at {size}", poll=2)
+    def is_there(capacity: Json) -> bool:
+        return bool(capacity.get("status", {}).get("writtenValue") == size)
+
+    def are_there(sample: list[str]) -> bool:
+        return all(is_there(plane.api.get(*kind, name, _NAMESPACE)) for name in sample)
+
+    while behind := [each["metadata"]["name"] for each in plane.api.list(*kind, _NAMESPACE) if not is_there(each)]:
+        sample = behind[:: -(len(behind) // _SAMPLE + 1)]
+        eventually(partial(are_there, sample), WAIT_TIMEOUT, what=f"all pools are at {size}", poll=1)
 
 
 def measure(count: int) -> dict[str, float]:
@@ -74,11 +83,11 @@ def measure(count: int) -> dict[str, float]:
         with ManagerProcess(plane, "--controllers=scheduledcapacity", account=FLEET_ACCOUNT) as fleet:
             _await_size(plane, 0)
             for step, schedule, active, size in _STEPS:
-                progress(f"{count} pools: {step}")
                 before = cpu_seconds(fleet.pid)
                 schedules.status(_NAMESPACE, schedule, active=active)
                 _await_size(plane, size)
-                figures[f"CPU time to {step} (s)"] = cpu_seconds(fleet.pid) - before
+                figures[f"CPU time to {step} (s)"] = spent = cpu_seconds(fleet.pid) - before
+                progress(f"{count} pools: {spent:.2f} s to {step}")
             progress(f"{count} pools: at rest")
             mark, before = plane.audit_log.mark(), cpu_seconds(fleet.pid)
             time.sleep(2 * _REST)

@@ -77,15 +77,16 @@ def timeliness(snapshot: Snapshot, plan: Plan) -> Timeliness:
 
 
 def is_resizing(snapshot: Snapshot, plan: Plan) -> bool:
-    """Whether replicas are coming or leaving after a write, for ``handback.timeout`` at most.
+    """Whether replicas are leaving, or growing to the inactive size, within ``handback.timeout`` of a write.
 
-    The end of a peak, and growth to the inactive size, have no deadline by which the target would be read again.
+    Neither that growth nor the end of a peak has a deadline by which the target would be read again.
     """
     written = snapshot.now if plan.write else strict_instant(snapshot.stored.get("lastWriteTime"))
     existing = None if isinstance(snapshot.target, Unusable) else snapshot.target.existing
     if written is None or existing is None:
         return False
-    return not plan.low <= existing <= plan.high and snapshot.now < written + _timeout(snapshot)
+    is_moving = existing > plan.high or (existing < plan.low and not plan.up)
+    return is_moving and snapshot.now < written + _timeout(snapshot)
 
 
 def _timeout(snapshot: Snapshot) -> timedelta:
