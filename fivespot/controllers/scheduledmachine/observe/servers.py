@@ -32,8 +32,11 @@ from .stored_status import stored_status_of
 _INDEX: Final = "server"
 _CLAIMS: Final = "claims "
 _SHARES: Final = "shares "
+_STAYS: Final = "stays "
 _UNMARKED: Final = "unmarked "
-"""Prefixes of index values: it may block its server, its address is shared on purpose, a child names no server."""
+"""Prefixes of index values: it may block its server, shares its address on purpose, is not leaving, names no server."""
+_FEW_IDS: Final = 8
+"""With more ids at one address a message names no rival, or every host's status would change when that one goes."""
 _STOPPED_ON: Final = b'"stoppedOn"'
 _FORMER_NAMES: Final = b'"formerNames"'
 """Both are searched for in the bytes, so that the status writes of an ordinary shutdown or start are not decoded."""
@@ -94,6 +97,7 @@ class ServerUsers:
         self._children = children
         self._enqueue = enqueue
         self._pending_creations: dict[Key, Server] = {}
+        self._crowded: set[tuple[str, str]] = set()
         scheduled_machines.add_index(_INDEX, _by_spec)
         scheduled_machines.subscribe(self._scheduled_machine_changed)
 
@@ -137,7 +141,7 @@ class ServerUsers:
         return None if obj is None else _binding(obj)
 
     def find(self, own_key: Key, server: Server, role: Role) -> Iterator[ServerBinding]:
-        """Of the siblings whose spec names the server, return only those that may block it or are leaving."""
+        """Of the siblings whose spec names the server, return only those for which :func:`_may_claim` holds."""
         if role is Role.ON:
             keys = self._claimants(own_key, server) | self._keys_with_children_on(own_key, server)
         else:
@@ -163,12 +167,20 @@ class ServerUsers:
         """B15.8: describe a ScheduledMachine with this address and port and another ``hostID``; else return ""."""
         if not named.host_id or not named.endpoint or is_leaving(head):
             return ""
-        if (rival := self._first_rival(head.namespace, named)) is None:
+        by_id, label = self._contenders(head.namespace, named), f"{names.LABEL_SHARED_ADDRESS}=true"
+        if len(by_id) > _FEW_IDS:
+            return (
+                f"more than {_FEW_IDS} {names.KIND}s have this address and port, with different hostIDs: correct the "
+                f"addresses that are wrong, or if the address leads to several servers, label them all {label}"
+            )
+        self._crowded.discard((head.namespace, named.endpoint))
+        by_id.pop(named.host_id, None)
+        if not by_id:
             return ""
         return (
-            f"{names.KIND} {rival.key.name} has the same address and port, and another hostID: correct the address or "
-            "the hostID that is wrong, delete the one that is retired, or if the address leads to several servers, "
-            f"label both {names.LABEL_SHARED_ADDRESS}=true"
+            f"{names.KIND} {min(by_id.values())} has the same address and port, and another hostID: correct the "
+            "address or the hostID that is wrong, delete the one that is retired, or if the address leads to several "
+            f"servers, label both {label}"
         )
 
     def claim(self, key: Key, server: Server | None) -> None:
@@ -210,39 +222,50 @@ class ServerUsers:
             return
         versions = [obj for obj in (old, change.object) if obj is not None]
         servers = {server for obj in versions for server in self._servers(obj)}
-        if self._concerns_only_claimants(change, servers):
+        may_claim = any(map(_may_claim, versions))
+        if may_claim or self._may_change_use(change, servers):
+            self._enqueue_siblings(key, servers, of_controls=may_claim)
+        else:
             for other in self._owners({each for at in with_addresses(servers) for each in self._claimants(key, at)}):
                 self._enqueue(other.key, 0.0)
-        else:
-            self._enqueue_siblings(key, servers, of_controls=any(map(_may_claim, versions)))
+        contested = set(map(_contested, versions))
+        if old is None or change.type is ChangeType.DELETED or len(contested) > 1:
+            for server in filter(None, contested):
+                self._enqueue_contenders(key, server)
         related = self._successors(key) | {Key(key.namespace, name) for name in _former_names(change.object)}
         for other in self._owners(related):
             self._enqueue(other.key, 0.0)
 
-    def _concerns_only_claimants(self, change: Change, servers: set[Server]) -> bool:
-        """Whether a ScheduledMachine came or was edited without blocking, using or contesting anybody's server."""
-        obj, old = change.object, change.old
-        if change.type is ChangeType.DELETED or len(servers) != 1 or _may_claim(obj):
-            return False
-        if old is not None:
-            return not _may_claim(old) and server_named(old) == server_named(obj)
-        return not self._objects(obj.key) and not self._is_named_as_rival(obj.key, next(iter(servers)))
+    def _may_change_use(self, change: Change, servers: set[Server]) -> bool:
+        """Whether a ScheduledMachine that has objects came, went or moved, so that other servers may be in use."""
+        old = None if change.type is ChangeType.DELETED else change.old
+        stays_put = old is not None and len(servers) == 1 and server_named(old) == server_named(change.object)
+        return not stays_put and bool(self._objects(change.key))
 
-    def _is_named_as_rival(self, key: Key, server: Server) -> bool:
-        """Whether it is one of the two ScheduledMachines that :meth:`same_address` names at its address."""
-        if not (server.host_id and server.endpoint) or self._all_share(key.namespace, server):
-            return False
-        first = self._first_rival(key.namespace, server)
-        theirs = None if first is None else server_named(first)
-        second = None if theirs is None else self._first_rival(key.namespace, theirs)
-        return second is None or key <= second.key
+    def _enqueue_contenders(self, key: Key, server: Server) -> None:
+        """Enqueue those for whom :meth:`same_address` may have changed. In a crowd it is the same for all."""
+        address = key.namespace, server.endpoint
+        was_crowded, are_labelled = address in self._crowded, self._all_share(key.namespace, server)
+        self._crowded.discard(address)
+        if are_labelled:
+            return
+        if len(self._contenders(key.namespace, server)) > _FEW_IDS:
+            self._crowded.add(address)
+            if was_crowded:
+                return
+        for other in self._owning_address(key, server):
+            self._enqueue(other, 0.0)
 
-    def _first_rival(self, namespace: str, server: Server) -> Object | None:
-        """Return the first ScheduledMachine by name that has a server's address and another ``hostID``."""
-        keys = self._scheduled_machines.keys_by_index(_INDEX, f"{namespace}/{server.address_key}")
-        # Nearly always the first is one, which spares sorting them.
-        candidates = (other for some in ([min(keys)] if keys else [], keys) for other in self._owners(some))
-        return next((other for other in candidates if _is_rival(other, server)), None)
+    def _contenders(self, namespace: str, server: Server) -> dict[str, str]:
+        """Return the ids at a server's address, each with its first ScheduledMachine. Stop at more than a few."""
+        by_id: dict[str, str] = {}
+        for key in self._scheduled_machines.keys_by_index(_INDEX, f"{_STAYS}{namespace}/{server.address_key}"):
+            theirs = _contested(self._scheduled_machines.get(key))
+            if theirs is not None and theirs.endpoint == server.endpoint:
+                by_id[theirs.host_id] = min(key.name, by_id.get(theirs.host_id, key.name))
+            if len(by_id) > _FEW_IDS:
+                break
+        return by_id
 
     def _servers(self, obj: Object, now: datetime | None = None) -> set[Server]:
         """Return the servers that a ScheduledMachine's reclaims cover. Without ``now``, expired ones count too."""
@@ -377,11 +400,10 @@ def _servers_of_child(child: Head, in_spec: Server | None) -> tuple[Server, ...]
     return (annotated, in_spec) if annotated.endpoint == in_spec.endpoint else (annotated,)
 
 
-def _is_rival(other: Object, server: Server) -> bool:
-    """Whether a ScheduledMachine that stays has a server's address and port in its spec, and another ``hostID``."""
-    theirs = server_named(other)
-    conflicts = theirs is not None and theirs.endpoint == server.endpoint and theirs.has_other_id(server)
-    return conflicts and not is_leaving(other.head)
+def _contested(obj: Object | None) -> Server | None:
+    """Return the server of a ScheduledMachine that stays, if it has both an id and an address."""
+    server = None if obj is None or is_leaving(obj.head) else server_named(obj)
+    return server if server is not None and server.host_id and server.endpoint else None
 
 
 def _is_child(head: Head) -> bool:
@@ -403,11 +425,10 @@ def _values(head: Head, server: Server | None) -> Iterable[str]:
 
 
 def _may_claim(obj: Object) -> bool:
-    """Whether a ScheduledMachine may block or book its server, or is about to be replaced."""
+    """Whether a ScheduledMachine may block or book its server, or passes on the names of others that may."""
     head = obj.head
-    return (
-        may_have_reclaims(head.annotations) or _KEPT_BY_OWNER in obj.raw or is_leaving(head) or _spec(obj).kill_switch
-    )
+    passes_on_names = _FORMER_NAMES in obj.raw and is_leaving(head)
+    return may_have_reclaims(head.annotations) or _KEPT_BY_OWNER in obj.raw or passes_on_names or _spec(obj).kill_switch
 
 
 def _by_spec(change: Change) -> Iterable[str] | None:
@@ -421,7 +442,9 @@ def _by_spec(change: Change) -> Iterable[str] | None:
         values = list(_values(head, server_named(obj)))
     claims = [_CLAIMS + value for value in values] if values and _may_claim(obj) else []
     shares = [_SHARES + value for value in values] if acknowledges_shared_address(head.labels) else []
-    return [*values, *claims, *shares]
+    contested = _contested(obj)
+    stays = [] if contested is None else [f"{_STAYS}{head.namespace}/{contested.address_key}"]
+    return [*values, *claims, *shares, *stays]
 
 
 def _is_listed_as_before(change: Change) -> bool:

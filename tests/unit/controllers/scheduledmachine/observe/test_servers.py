@@ -159,8 +159,9 @@ def test_the_earliest_booking_of_any_sibling_counts(hours, first):
     [
         (owner(), owner(phase="Active"), [], False),
         (owner(), owner(Reclaim()), [], True),
-        (owner(), owner(on=ELSEWHERE, generation=2), [], True),
-        (owner(on=ELSEWHERE), owner(generation=2), [], True),
+        (owner(), owner(on=ELSEWHERE, generation=2), [], False),
+        (owner(), owner(on=ELSEWHERE, generation=2), [made(None)], True),
+        (owner(on=ELSEWHERE), owner(generation=2), [made(None)], True),
         (owner(on=ELSEWHERE), owner(Reclaim(), on=ELSEWHERE), [], False),
         (owner(on=ELSEWHERE), owner(Reclaim(), on=ELSEWHERE), [made()], True),
         (owner(Reclaim(), on=ELSEWHERE, stoppedOn=HERE.encode()), owner(on=ELSEWHERE), [], True),
@@ -170,6 +171,13 @@ def test_an_edit_wakes_the_other_machines_of_every_server_that_it_concerns(old, 
     space = Namespace(old, machines=machines)
     space.owners.put(new)
     assert space.woken == ({(ME, 0)} if wakes else set())
+
+
+@pytest.mark.parametrize(("before", "after"), [(HERE, ELSEWHERE), (ELSEWHERE, HERE)])
+def test_the_move_of_an_idle_machine_wakes_one_that_blocks_either_server(before, after):
+    space = Namespace(owner(Reclaim(), name="me"), owner(on=before))
+    space.owners.put(owner(on=after, generation=2))
+    assert space.woken == {(ME, 0)}
 
 
 @pytest.mark.parametrize(
