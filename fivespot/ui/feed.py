@@ -98,10 +98,9 @@ class Feed:
         """Return the entries that changed after a revision, newest first."""
         return list(takewhile(lambda entry: entry.revision > revision, reversed(self._entries.values())))
 
-    def meant_for(self, user: str, groups: Iterable[str]) -> list[FeedEntry]:
-        """Return the entries of the machines that name an owner, also with another case or prefix of the login."""
-        ids = {row_id for owner in _owner_keys((user,), groups) for row_id in self._by_owner.get(owner, ())}
-        return [self._entries[row_id] for row_id in sorted(ids)]
+    def meant_for(self, user: str, groups: Iterable[str]) -> set[str]:
+        """Return the ids of the machines that name an owner, also with another case or prefix of the login."""
+        return set[str]().union(*(self._by_owner.get(owner, ()) for owner in _owner_keys((user,), groups)))
 
     def _drop(self, row_id: str) -> FeedEntry:
         entry = self._entries.pop(row_id)

@@ -7,7 +7,6 @@ Its ``detail`` and ``cards`` are null unless they have changed.
 
 from __future__ import annotations
 
-import asyncio
 import re
 import zlib
 from collections.abc import Awaitable, Callable
@@ -20,15 +19,13 @@ from aiohttp import web
 
 from fivespot.runtime import Clock, Key
 from fivespot.runtime.telemetry.events import EVENTS
-from fivespot.ui.rows import MachineRow, Removed, Row
-from fivespot.ui.rows.coming import FindRow
-from fivespot.views.wording import natural
+from fivespot.ui.rows import Removed, Row
 
 from .assets import accepts_gzip
-from .cards import Card, card_of
+from .cards import Card
 from .detail import MachineDetail
 from .feed import Feed, FeedEntry, Scope
-from .outlook import outlook_id
+from .owner_view import OwnerView
 from .sources import MACHINES, Sources
 from .viewers import Denied, Viewer, Viewers, covers
 
@@ -87,7 +84,8 @@ class ViewerStream:
         namespace, _, name = request.query.get("machine", "").partition("/")
         self._machine = Key(namespace, name)
         self._wants_cards = bool(request.query.get("cards"))
-        self._own_rows: dict[str, int] | None = None
+        self._own: OwnerView | None = None
+        self._cards_due = 0.0
         self._shown_cards: list[Card] | None = None
         self._gzip = accepts_gzip(request)
         self._shown: dict[str, Any] | None = None
@@ -128,8 +126,9 @@ class ViewerStream:
         reset = before.view != self._cursor.view or not feed.floor <= before.revision <= feed.revision
         if self._wants_cards:
             # A cursor does not tell which rows were the viewer's.
-            reset |= self._own_rows is None
-            rows = self._changed_own_rows(viewer, grants, reset=reset) if reset or before != self._cursor else []
+            if reset or self._own is None:
+                reset, self._own = True, OwnerView(feed, partial(_is_visible, grants), actions=self._actions)
+            rows = self._own.changed_rows(viewer) if reset or before != self._cursor else []
         else:
             entries = (entry for entry in feed.after(0 if reset else before.revision) if _is_visible(grants, entry))
             rows = [entry.row for entry in entries if not (reset and isinstance(entry.row, Removed))]
@@ -137,7 +136,7 @@ class ViewerStream:
         due = self._clock.monotonic() >= self._heartbeat_due or self._quiet_ticks >= _QUIET_TICKS
         if not (reset or rows or due or detail != self._shown):
             return
-        cards = await self._cards(viewer, partial(self._find, grants), int(now)) if self._wants_cards else None
+        cards = await self._cards(viewer, int(now))
         head = {
             "cursor": str(self._cursor),
             "reset": reset,
@@ -158,37 +157,16 @@ class ViewerStream:
         self._shown, self._shown_cards, self._quiet_ticks = detail, cards, 0
         self._heartbeat_due = self._clock.monotonic() + (_HEARTBEAT if head["synced"] else 0)
 
-    def _changed_own_rows(self, viewer: Viewer, grants: frozenset[Scope], *, reset: bool) -> list[Row]:
-        """Return the changes of the rows that the owner's page reads, with a removal for each that has left it."""
-        feed, sent = self._feed, {} if reset else self._own_rows or {}
-        own = [entry.row for entry in feed.meant_for(viewer.user, viewer.groups) if _is_visible(grants, entry)]
-        machines = [row for row in own if isinstance(row, MachineRow)]
-        siblings = map(feed.get, {each for row in machines for each in row.siblings})
-        machines += [row for row in siblings if isinstance(row, MachineRow)]
-        schedules = {f"{row.namespace}/{row.schedule}" for row in machines}
-        ids = {*schedules, *map(outlook_id, schedules), *(each for row in machines for each in (row.id, row.forecast))}
-        entries = [each for each in map(feed.entry, sorted(ids)) if each is not None and _is_visible(grants, each)]
-        self._own_rows = {each.row.id: each.revision for each in entries if not isinstance(each.row, Removed)}
-        changed = [each.row for each in entries if self._own_rows.get(each.row.id) not in (None, sent.get(each.row.id))]
-        return [*changed, *map(Removed, sorted(sent.keys() - self._own_rows.keys()))]
-
     def _find(self, grants: frozenset[Scope], row_id: str) -> Row | None:
         entry = self._feed.entry(row_id)
         return entry.row if entry is not None and _is_visible(grants, entry) else None
 
-    async def _cards(self, viewer: Viewer, find: FindRow, now: int) -> list[Card]:
-        """Return the cards of the viewer's servers, those that are not back in time first."""
-        meant = self._feed.meant_for(viewer.user, viewer.groups)
-        machines = (entry.row for entry in meant if isinstance(entry.row, MachineRow))
-        owned = [row for row in machines if row.owners and row.owners.include(viewer.user, viewer.groups)]
-        cards = []
-        for position, row in enumerate(sorted(owned, key=lambda row: natural((row.name, row.namespace))), 1):
-            if find(row.id) is not None:
-                may_change = self._actions and await viewer.may_change(row.namespace, row.name)
-                cards.append(card_of(row, find, now, may_change=may_change))
-            if position % _BATCH == 0:
-                await asyncio.sleep(0)
-        return sorted(cards, key=lambda card: card.standing.concern)
+    async def _cards(self, viewer: Viewer, now: int) -> list[Card] | None:
+        if self._own is None:
+            return None
+        if renew := self._clock.monotonic() >= self._cards_due or self._quiet_ticks >= _QUIET_TICKS:
+            self._cards_due = self._clock.monotonic() + _HEARTBEAT
+        return await self._own.cards(viewer, now, renew=renew)
 
     async def _read_detail(self, viewer: Viewer, grants: frozenset[Scope]) -> dict[str, Any] | None:
         namespace = self._machine.namespace
