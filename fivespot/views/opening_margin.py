@@ -48,13 +48,13 @@ class Margin(NamedTuple):
     time: timedelta
     before: ScheduleId
 
-    def shortfall(self, terms: DeadlineTerms) -> str:
+    def shortfall(self, terms: DeadlineTerms, *, in_set: bool) -> str:
         """Return the warning for a machine that may need longer to go, with its remedy; "" for any other."""
         needed = terms.longest_return
         if needed <= self.time:
             return ""
         what = "opens" if self.before.kind == MARKET else "begins a freeze"
-        remedy = "set spec.handback.deadline to 0s"
+        remedy = f"set {'handback.deadline in the template of its set' if in_set else 'spec.handback.deadline'} to 0s"
         if self.time < timedelta():
             remedy = f"remove the lagTime of {self.before.label}, and {remedy}"
         elif self.before.kind == MARKET:

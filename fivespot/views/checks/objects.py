@@ -182,7 +182,7 @@ async def check_machines(scope: Scope, result: CheckResult) -> None:
 
 
 def _check_margin(machine: LendingSummary, margin: Margin | None, result: CheckResult) -> None:
-    if margin is not None and (shortfall := margin.shortfall(machine.inputs.terms)):
+    if margin is not None and (shortfall := margin.shortfall(machine.inputs.terms, in_set=bool(machine.set_name))):
         advice, command = "For the times at which it is drained:", f"fivespot timeline {machine.key}"
         cause = Cause((machine.schedule, shortfall), machine.key)
         result.warning(MARGIN_TOO_SHORT, f"{machine.key}: {shortfall}", advice, command, cause=cause)

@@ -11,7 +11,7 @@ from datetime import datetime
 from functools import cached_property
 from typing import Final
 
-from fivespot.api import ConditionType, Reason
+from fivespot.api import ConditionType, Reason, names
 from fivespot.contract import PROVIDER_UNREADABLE, Unreadable, Unresolved, clean
 from fivespot.contract.reclaim import Reclaim
 from fivespot.controllers.scheduledmachine import describe_step
@@ -311,8 +311,8 @@ def _fault_below(evaluated: Evaluated, health: Health) -> Iterator[Statement]:
 
 
 def _short_margin(evaluated: Evaluated) -> Iterator[Statement]:
-    margin = evaluated.related.margin
-    if margin is not None and (shortfall := margin.shortfall(evaluated.inputs.terms)):
+    margin, in_set = evaluated.related.margin, names.LABEL_SET in evaluated.snapshot.head.labels
+    if margin is not None and (shortfall := margin.shortfall(evaluated.inputs.terms, in_set=in_set)):
         yield Statement(MARGIN_TOO_SHORT, "True", MARGIN_TOO_SHORT, clean(shortfall, _TEXT))
 
 

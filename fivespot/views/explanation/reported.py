@@ -31,7 +31,7 @@ from fivespot.views.related import LendingReader
 from fivespot.views.shown_problems import problem_line, problems_line
 from fivespot.views.summaries import LendingSummary, ScheduleSummary, health_json, summarize_machine
 from fivespot.views.urgency import Urgency
-from fivespot.views.wording import count, counted, natural, sentence, stable_word
+from fivespot.views.wording import count, counted, listed, natural, sentence, stable_word
 
 _NOTED_WAITS: Final = (Reason.WAITING_FOR_SERVER, Reason.SERVER_TAKEN_BACK)
 """The reasons in a set's ``status.trouble`` that already say why a host does not follow its schedule."""
@@ -150,7 +150,7 @@ async def explain_reported(reader: ClusterReader, subject: LendingSummary, now: 
     other_schedules = _hosts_by_own_schedule(subject, members)
     concerned = (member for member in subject.unhealthy_members if member.urgency.concerns_owner)
     whose = {member.name: member.whose for member in concerned if member.whose}
-    warning = _schedule_warning(subject, state.summary)
+    warnings = [*_schedule_warnings(subject, state.summary), *await _short_margins(members, lendings)]
     coming = tuple(_next_change(subject, state.summary, now)) if subject.kind is CAPACITIES else ()
     noted = {host for cause in causes if cause.reason in _NOTED_WAITS for host in cause.hosts}
     overruled = tuple(overruled_hosts(member for member in members if member.name not in noted))
@@ -162,7 +162,7 @@ async def explain_reported(reader: ClusterReader, subject: LendingSummary, now: 
         remedies,
         other_schedules,
         whose,
-        warning,
+        "; ".join(warnings),
         coming,
         removals,
         overruled,
@@ -170,15 +170,23 @@ async def explain_reported(reader: ClusterReader, subject: LendingSummary, now: 
     )
 
 
-def _schedule_warning(subject: LendingSummary, schedule: ScheduleSummary | None) -> str:
+def _schedule_warnings(subject: LendingSummary, schedule: ScheduleSummary | None) -> Iterator[str]:
     if schedule is None:
-        return ""
-    warnings = []
+        return
     if schedule.fault_below is not None and not subject.health.problem(Code.OUT_OF_DATE):
-        warnings.append(schedule.fault_below.message)
+        yield schedule.fault_below.message
     if schedule.warning_for_machines:
-        warnings.append(f"{subject.schedule.label}: {schedule.warning_for_machines}")
-    return "; ".join(warnings)
+        yield f"{subject.schedule.label}: {schedule.warning_for_machines}"
+
+
+async def _short_margins(members: list[LendingSummary], lendings: LendingReader) -> list[str]:
+    """Name the hosts that may outlast the margin before a market or a freeze, each by its own schedule."""
+    hosts: dict[str, list[str]] = {}
+    for member in members:
+        margin = (await lendings.related(member)).margin
+        if margin is not None and (shortfall := margin.shortfall(member.inputs.terms, in_set=True)):
+            hosts.setdefault(shortfall, []).append(member.name)
+    return [f"{listed(named)}: {shortfall}" for shortfall, named in hosts.items()]
 
 
 def _size(capacity: LendingSummary) -> str:

@@ -18,7 +18,7 @@ from fivespot.apiserver.protocol.messages import json_response
 from fivespot.contract.reclaim import ANNOTATION_RECLAIM
 from fivespot.lending.kinds import SCHEDULED_MACHINES
 from fivespot.providers.grants import GRANTS, grant_definition
-from fivespot.providers.registry import shipped_provider
+from fivespot.providers.registry import shipped_provider, shipped_resource
 from fivespot.providers.sdk import build_controller
 from fivespot.runtime import CRDS, Key, Resource, merge_patch
 from fivespot.testing.cluster import EmbeddedCluster
@@ -36,6 +36,7 @@ from simulation.disaster_day import Backup
 from support.ui_fleet import (
     HOURS,
     MANUAL,
+    MARKET,
     SECRET,
     TIDE_DEFINITION,
     TIDES,
@@ -342,3 +343,55 @@ async def test_an_owners_page_gets_only_the_rows_of_their_servers(cluster: Embed
         assert shown() == {"ours/m", "theirs/m"}
         await give("ours/m", "ben")
         assert shown() == {"theirs/m"}
+
+
+async def test_an_owners_page_has_the_same_rows_and_cards_as_a_new_one_after_each_change(
+    cluster: EmbeddedCluster,
+) -> None:
+    def shown(reader: Reader) -> tuple[object, object]:
+        frames = [json.loads(line) for line in reader.text.splitlines()]
+        cards = next(frame["cards"] for frame in reversed(frames) if frame.get("cards") is not None)
+        return {key: row for key, row in reader.rows.items() if row["type"] != "removed"}, cards
+
+    async def assert_in_step(*owned: str) -> None:
+        async with reading(page, cards="1") as new:
+            assert shown(followed) == shown(new)
+        assert [card["id"] for card in shown(followed)[1]] == list(owned)
+
+    ana = TokenViewers("ana", "ana")
+    ana.token = OWNER.token
+    client, on_server = cluster.client, {"address": "192.0.2.9"}
+    await client.create(HOURS, body(HOURS, "ours/later", weekdays("UTC", "20:00", "22:00")))
+    async with served(cluster, ana) as (page, _), reading(page, cards="1") as followed:
+        for name in ("ours/lab-10", "ours/lab-9"):
+            own = machine(name, HOURS, "later", on_server if name.endswith("9") else {}, owners={"users": ["ana"]})
+            await client.create(SCHEDULED_MACHINES, own)
+        await assert_in_step("ours/lab-9", "ours/lab-10")
+        await client.create(SCHEDULED_MACHINES, machine("ours/sibling", HOURS, "missing", on_server))
+        await assert_in_step("ours/lab-9", "ours/lab-10")
+        assert "ours/sibling" in followed.rows
+        await client.create(HOURS, body(HOURS, "ours/missing", weekdays("UTC", "00:00", "03:00")))
+        await assert_in_step("ours/lab-9", "ours/lab-10")
+        await edit(client, HOURS, "ours/later", {"spec": weekdays("UTC", "19:00", "22:00")})
+        await assert_in_step("ours/lab-9", "ours/lab-10")
+        await delete(cluster, SCHEDULED_MACHINES, Key("ours", "lab-9"))
+        await assert_in_step("ours/lab-10")
+
+
+async def test_the_panel_warns_of_a_margin_that_the_machine_would_outlast(cluster: EmbeddedCluster) -> None:
+    provider = shipped_provider("CompositeSchedule")
+    composites = shipped_resource(provider.kind)
+    await cluster.install(provider.definition())
+    await cluster.client.create(MARKET, body(MARKET, "ours/nyse", {"exchange": "XNYS"}))
+    closed = body(composites, "ours/closed", {"not": [{"kind": MARKET.kind, "name": "nyse"}]})
+    await cluster.client.create(composites, closed)
+    await cluster.client.create(SCHEDULED_MACHINES, machine("ours/rack", composites, "closed"))
+    async with (
+        cluster.manager(partial(build_controller, provider)),
+        served(cluster, OWNER) as (page, _),
+        reading(page, machine="ours/rack") as reader,
+    ):
+        assert [each["reason"] for each in reader.detail["why"]["also"]] == ["MarginTooShort"]
+        await edit(cluster.client, MARKET, "ours/nyse", {"spec": {"leadTime": "2h"}})
+        await asyncio.sleep(3)
+        assert reader.detail["why"]["also"] == []

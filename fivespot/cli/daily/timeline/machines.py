@@ -193,7 +193,9 @@ def _group_of(
     """Return a machine's grouping key; None if it simply follows its schedule, and so needs no table of its own."""
     status = Status(body.get("status"))
     set_name = text_at(body, "metadata", "labels", names.LABEL_SET)
-    shortfall = related.margin.shortfall(forecast_inputs.terms) if related.margin is not None else ""
+    shortfall = (
+        related.margin.shortfall(forecast_inputs.terms, in_set=bool(set_name)) if related.margin is not None else ""
+    )
     notes = [*_problems(body, status, related, now), *_notes(forecast_inputs, status, now), shortfall]
     note = "; ".join(dict.fromkeys(filter(None, notes)))
     if not (note or set_name or forecast_inputs.siblings) and value_at(body, "spec", "handback") is None:

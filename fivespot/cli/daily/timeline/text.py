@@ -212,7 +212,7 @@ def _margin_lines(spent: timedelta, removed: timedelta, marks: Marks) -> Iterato
         )
     if removed:
         parentheses = "" if spent else "; the times without them are in parentheses"
-        yield f"Lead and lag time take away {length(removed)}{parentheses}."
+        yield f"The margins of schedules under not take away {length(removed)}{parentheses}."
 
 
 def _override_lines(overridden: OverriddenTimes, marks: Marks) -> Iterator[str]:
