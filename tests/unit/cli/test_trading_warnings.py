@@ -370,6 +370,34 @@ def test_a_diff_shows_what_an_edit_lends_also_above_the_edited_schedule(open_flo
     assert "XLOM" in rig.refusal(f"timeline -f {write(tmp_path / 'wrong.json', market('XLOM'))} --diff")
 
 
+@pytest.mark.costly
+@pytest.mark.contract("C6.5")
+def test_a_diff_reaches_an_edited_date_that_is_more_than_a_year_away(open_floor, tmp_path):
+    hours = [{"start": "2028-03-15T12:30:00Z", "end": "2028-03-15T20:30:00Z"}]
+    found = diff(open_floor(EVENING), tmp_path, edited(example()["nyse"], holidays=["2028-03-15"]))
+    assert found == {"nyse": ([], hours), "after-hours": (hours, [])}
+
+
+@pytest.mark.contract("C6.5")
+def test_a_diff_shows_hosts_that_get_another_schedule_and_refuses_one_that_does_not_exist(open_floor, tmp_path):
+    def line(*objects):
+        return f"timeline -f {write(tmp_path / 'edited.json', *objects)} --diff --to +1d"
+
+    racks, rig = example()["racks"], open_floor(EVENING)
+    assert rig.run(line(racks)).exit_code == 0
+    schedule = racks["spec"]["template"]["spec"]["schedule"]
+    schedule.update(kind="CapitalMarketsSchedule", name="nyse")
+    assert "rack-1" in said(rig, line(racks))
+    result = rig.run(f"{line(racks)} -o json")
+    [switch] = json.loads(result.stdout)["switches"]
+    assert (result.exit_code, switch["names"]) == (1, [host["name"] for host in racks["spec"]["hosts"]])
+    assert switch["gained"] == [{"start": "2027-02-11T13:30:00Z", "end": "2027-02-11T21:30:00Z"}]
+    schedule["name"] = "nsye"
+    assert re.search("rack-1.*nsye", rig.refusal(line(racks)))
+    mistyped = edited(example()["after-hours"], **{"not": [{"kind": "CapitalMarketsSchedule", "name": "nsye"}]})
+    assert re.search("after-hours.*nsye", rig.refusal(line(mistyped)))
+
+
 @pytest.mark.contract("C6.5")
 def test_an_event_names_the_hours_that_an_edit_takes_from_the_exchange(open_floor):
     rig = open_floor(EVENING)
@@ -404,6 +432,8 @@ def test_the_commands_name_a_market_or_freeze_that_a_machine_would_outlast(open_
         template.pop(field, None)
     template.update(terms)
     rig = open_floor(EVENING, objects)
-    for line in ("why rack-1", "doctor --check machines", "timeline rack-1"):
-        warned = re.findall(r"may stay for .+? after (\S+)", said(rig, line))
+    for line in ("why rack-1", "why sms/racks", "doctor --check machines", "timeline rack-1"):
+        warned = re.findall(r"may stay for .+? after (\S+)", text := said(rig, line))
         assert set(warned) == ({named} if named else set()), line
+        # The set would undo an edit of its member.
+        assert "spec.handback.deadline" not in text, line

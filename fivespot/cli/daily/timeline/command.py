@@ -60,7 +60,7 @@ def timeline(
     # Only the log has the text of a provider's error, and by default it would mix with the output.
     configure_logging("text")
     if diff:
-        sys.exit(compare(cluster, filenames, own, exchanges, start, end or "+366d", output))
+        sys.exit(compare(cluster, filenames, own, exchanges, start, end, output))
     if recordings and start == "now":
         start = rfc3339(min(each.start for each in recordings.values()), fraction=True)
         end = rfc3339(max(each.end for each in recordings.values()), fraction=True) if end is None else end
@@ -109,7 +109,10 @@ def _check_outputs(png: str | None, ics: str | None, *, misused_diff: bool) -> N
     if png == ics == "-":
         raise ConfigError("--png - and --ics - both write to standard output: name a file for one of them")
     if misused_diff:
-        raise ConfigError("--diff compares files with the cluster; leave out a name, --png, --ics and --samples")
+        raise ConfigError(
+            "--diff compares whole files with the cluster: give -f FILE, and no schedule's name, --name, --png, --ics "
+            "or --samples"
+        )
 
 
 def _check_source(target: str | None, filenames: tuple[str, ...], name: str | None) -> None:

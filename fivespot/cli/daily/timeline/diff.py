@@ -3,7 +3,8 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
-from datetime import datetime, timedelta
+from contextlib import suppress
+from datetime import date, datetime, timedelta
 from functools import partial
 from typing import Any, Final, NamedTuple
 
@@ -14,39 +15,53 @@ from fivespot.cli.shared.console import colours, echo_json
 from fivespot.cli.shared.period import read_period
 from fivespot.cli.shared.zones import moment, read_zone
 from fivespot.contract.durations import length
+from fivespot.forecast.forecast import Interval
 from fivespot.forecast.margins import margins
 from fivespot.forecast.schedules import ProviderKinds, Schedule, find, find_schedules, followed_exchanges, zone_name
+from fivespot.lending.kinds import ScheduleId
 from fivespot.providers.sdk import Provider
 from fivespot.runtime import ConfigError, FivespotError
 from fivespot.runtime.objects import rfc3339
 from fivespot.schedule import Zone
 from fivespot.schedule.market.catalog import Catalog
 from fivespot.schedule.period import Period
+from fivespot.views.wording import listed
 
 from .files import read_files
 from .report import TimelineInputs, active_times
-from .versions import Versions, read_versions
+from .versions import Switch, Versions, lendings_of, read_versions
 
 _ROWS: Final = 20
+_USUAL_DAYS: Final = 366
+_MOST_DAYS: Final = 1096
+_DAYS_AFTER_DATE: Final = 3
 
 _Spans = Sequence[tuple[datetime, datetime]]
 
 
 class Difference(NamedTuple):
-    """The times that a schedule gains and loses.
+    """The times that a schedule gains and loses, or the machines that get another schedule.
 
-    :param note: why the cluster has no times to compare with; "" if it has.
+    :param note: why there are no times to compare with; "" if there are.
+    :param zone: the zone to show the times in.
     """
 
-    schedule: Schedule
+    subject: Schedule | Switch
     gained: _Spans
     lost: _Spans
-    note: str = ""
+    note: str
+    zone: Zone
 
-    def lines(self, zone: Zone) -> Iterator[str]:
+    def lines(self) -> Iterator[str]:
         """Yield the text, with styles for a terminal."""
+        subject, zone = self.subject, self.zone
         totals = f"gains {length(_total(self.gained))} and loses {length(_total(self.lost))} of active time"
-        yield f"{click.style(self.schedule.title, bold=True)} {totals} ({zone.name})"
+        if isinstance(subject, Switch):
+            named = click.style(f"{subject.kind} {subject.new.namespace}/{listed(subject.names)}", bold=True)
+            yield f"{named} would follow {subject.new.label} instead of {subject.old.label}"
+            yield f"That {totals} ({zone.name})"
+        else:
+            yield f"{click.style(subject.title, bold=True)} {totals} ({zone.name})"
         if self.note:
             yield self.note
         rows = sorted([*((span, "+") for span in self.gained), *((span, "-") for span in self.lost)])
@@ -58,8 +73,13 @@ class Difference(NamedTuple):
             yield f"and {len(rows) - _ROWS} more; -o json lists all"
 
     def to_json(self) -> dict[str, object]:
-        schedule = self.schedule
-        found: dict[str, object] = {"kind": schedule.kind, "namespace": schedule.namespace, "name": schedule.name}
+        subject = self.subject
+        found: dict[str, object] = {"kind": subject.kind}
+        if isinstance(subject, Switch):
+            found |= {"namespace": subject.new.namespace, "names": subject.names}
+            found |= {"from": subject.old.label, "to": subject.new.label}
+        else:
+            found |= {"namespace": subject.namespace, "name": subject.name}
         for name, spans in (("gained", self.gained), ("lost", self.lost)):
             found[name] = [{"start": rfc3339(start), "end": rfc3339(end)} for start, end in spans]
         return found | ({"note": self.note} if self.note else {})
@@ -71,7 +91,7 @@ def compare(
     own: Sequence[Provider[Any]],
     exchanges: Catalog | None,
     start: str,
-    end: str,
+    end: str | None,
     output: str,
 ) -> int:
     """Print what the files would change in the cluster, and return the exit code of ``kubectl diff``.
@@ -81,50 +101,64 @@ def compare(
     zone = cluster.zone.name if cluster.zone else None
     files = read_files(filenames, zone)
     # A wrong path or a misspelt apiVersion must not pass for a file without differences.
-    if not find_schedules(files) and all(each["kind"] != "ConfigMap" for each in files):
-        raise ConfigError(f"{', '.join(filenames)} contains neither a schedule nor a ConfigMap")
+    if not (find_schedules(files) or lendings_of(files) or any(each["kind"] == "ConfigMap" for each in files)):
+        raise ConfigError(f"{', '.join(filenames)} contains no schedule, ConfigMap, machine or capacity")
     try:
         versions = cluster.run(partial(read_versions, files=files))
         known = ProviderKinds(own, exchanges or followed_exchanges(versions.before))
-        found = _differences(versions, known, start, end, zone)
+        found = list(_differences(versions, known, start, end, zone))
     except FivespotError as error:
         raise ConfigError(str(error)) from error
     if output == "json":
-        echo_json({"schedules": [each.to_json() for each, _ in found]})
+        schedules = [each.to_json() for each in found if not isinstance(each.subject, Switch)]
+        switches = [each.to_json() for each in found if isinstance(each.subject, Switch)]
+        echo_json({"schedules": schedules, "switches": switches})
     elif found:
-        click.echo("\n\n".join("\n".join(each.lines(zoned)) for each, zoned in found), color=colours())
+        click.echo("\n\n".join("\n".join(each.lines()) for each in found), color=colours())
     return 1 if found else 0
 
 
 def _differences(
-    versions: Versions, known: ProviderKinds, start: str, end: str, zone: str | None
-) -> list[tuple[Difference, Zone]]:
-    """Return the difference of each affected schedule that has one, with the zone to show it in."""
-    before, after = (TimelineInputs(each, known, {}) for each in (versions.before, versions.after))
-    found = []
-    for schedule in filter(None, (find(after.schedules, *each) for each in versions.affected)):
-        if after.is_predictable(schedule):
-            zoned = read_zone(zone or zone_name(schedule, after.schedules), f"{schedule}: spec.timezone")
-            if changed := _difference(schedule, before, after, read_period(start, end, zoned, versions.now)):
-                found.append((changed, zoned))
-    return found
+    versions: Versions, known: ProviderKinds, start: str, end: str | None, zone: str | None
+) -> Iterator[Difference]:
+    """Yield the difference of each affected schedule that has one, and then those of the switches.
 
-
-def _difference(schedule: Schedule, before: TimelineInputs, after: TimelineInputs, period: Period) -> Difference | None:
-    """Compare a schedule of ``after`` with its version in ``before``; None if it is active at the same times.
-
-    :raises ConfigError: the future of the new version cannot be computed.
+    :raises ConfigError: the future of a new version cannot be computed.
     """
-    new = active_times(after, schedule, period)
-    stored = find(before.schedules, schedule.namespace, schedule.kind, schedule.name)
-    old, note = [], "The cluster does not have it."
-    if stored is not None:
-        try:
-            old, note = active_times(before, stored, period), ""
-        except ConfigError as error:
-            note = f"Its version in the cluster has no timeline: {error}"
-    found = Difference(schedule, margins(new, old), margins(old, new), note)
-    return found if found.gained or found.lost or note else None
+    before, after = (TimelineInputs(each, known, {}) for each in (versions.before, versions.after))
+    pairs: list[tuple[ScheduleId, ScheduleId, Switch | None]] = [(each, each, None) for each in versions.affected]
+    pairs += [(each.old, each.new, each) for each in versions.switches]
+    for old_id, new_id, switch in pairs:
+        schedule = find(after.schedules, *new_id)
+        if schedule is None or not (switch or after.is_predictable(schedule)):
+            continue
+        zoned = read_zone(zone or zone_name(schedule, after.schedules), f"{schedule}: spec.timezone")
+        period = read_period(start, end or _default_end(versions), zoned, versions.now)
+        if not after.is_predictable(schedule):
+            yield Difference(switch or schedule, (), (), f"The future of {schedule} cannot be computed.", zoned)
+            continue
+        new, (old, note) = active_times(after, schedule, period), _stored_times(before, old_id, period)
+        found = Difference(switch or schedule, margins(new, old), margins(old, new), note, zoned)
+        if found.gained or found.lost or note:
+            yield found
+
+
+def _stored_times(before: TimelineInputs, schedule: ScheduleId, period: Period) -> tuple[list[Interval], str]:
+    """Return the active times of a schedule as the cluster has it, or else the reason why there are none."""
+    if (stored := find(before.schedules, *schedule)) is None:
+        return [], f"The cluster does not have {schedule.label}."
+    try:
+        return active_times(before, stored, period), ""
+    except ConfigError as error:
+        return [], f"The cluster's {schedule.label} has no timeline: {error}"
+
+
+def _default_end(versions: Versions) -> str:
+    """Reach past the last date that is edited: in autumn, the holidays of next year are more than a year away."""
+    days = 0
+    with suppress(ValueError):
+        days = (date.fromisoformat(versions.last_date) - versions.now.date()).days + _DAYS_AFTER_DATE
+    return f"+{min(max(days, _USUAL_DAYS), _MOST_DAYS)}d"
 
 
 def _total(spans: _Spans) -> timedelta:

@@ -52,7 +52,8 @@ class _Options(TypedDict):
     "--to",
     "end",
     metavar="T",
-    help="End of the period; a distance counts from --from. By default +14d, and +366d with --diff.",
+    help="End of the period; a distance counts from --from. By default +14d; with --diff +366d, or up to three years "
+    "if the files change a later date.",
 )
 @click.option(
     "--diff",

@@ -28,10 +28,8 @@ def with_members(objects: Sequence[Json]) -> list[Json]:
 
     :raises ConfigError: a set is invalid, a set or a machine has an unknown field, or no schedule is among the objects.
     """
-    for body in objects:
-        _check_fields(body)
+    members = members_of(objects)
     sets = [body for body in objects if body["kind"] == names.SET_KIND]
-    members = [member for body in sets for member in _members(body)]
     if sets and not find_schedules(objects):
         schedule = sets[0]["spec"]["template"]["spec"]["schedule"]
         raise ConfigError(
@@ -39,6 +37,13 @@ def with_members(objects: Sequence[Json]) -> list[Json]:
             "which is not in the files: add its file with another -f"
         )
     return [*objects, *members]
+
+
+def members_of(objects: Sequence[Json]) -> list[Json]:
+    """Return a ScheduledMachine for each host of the sets. :raises ConfigError: a set or a machine is invalid."""
+    for body in objects:
+        _check_fields(body)
+    return [member for body in objects if body["kind"] == names.SET_KIND for member in _members(body)]
 
 
 def warn_of_other_schedules(objects: Sequence[Json], shown: Sequence[Schedule]) -> None:
