@@ -100,6 +100,33 @@ async def test_a_stand_in_ends_its_problem_if_a_replica_that_knows_nothing_of_it
     assert Counter(post.titles("chat")) == {LATE: 1, BACK: 1}
 
 
+@pytest.mark.parametrize("dies", [False, True], ids=["stopped", "killed"])
+async def test_an_ordinary_change_of_leader_repeats_nothing(lab, dies):
+    server, post = lab
+    replicas = [await start(post, pod) for pod in "ab"]
+    # The leader changes before the deadline, while the server is late, and after it is back.
+    for minute, pod in ((CLOSE - 1, "c"), (CLOSE + 2, "d"), (CLOSE + 4, "e"), (CLOSE + 10, "f")):
+        await post.until(minute)
+        [leader] = (each for each in replicas if each.manager.leading)
+        await (leader.kill() if dies else leader.stop())
+        replicas = [*(each for each in replicas if each is not leader), await start(post, pod)]
+        if pod == "e":
+            let_go(server)
+    await post.until(CLOSE + 14)
+    assert post.titles("chat") == [LATE, BACK]
+    assert post.counts() == {"chat": 2, ANA: 2}
+
+
+async def test_two_replicas_say_nothing_of_a_punctual_server_although_the_leader_dies_at_the_close(lab):
+    server, post = lab
+    let_go(server)
+    leader, _ = [await start(post, pod) for pod in "ab"]
+    await post.until(CLOSE)
+    await leader.kill()
+    await post.until(CLOSE + 12)
+    assert post.counts() == {}
+
+
 class OnlyFor:
     """Refuses the writes that lack a text."""
 
