@@ -7,6 +7,7 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 
 import click
+from click.core import ParameterSource
 
 from fivespot.cli.shared.cluster.flags import ClusterFlags
 from fivespot.cli.shared.console import colours, echo_json, shows, write_file
@@ -41,7 +42,7 @@ def timeline(
     cluster: ClusterFlags,
     filenames: tuple[str, ...],
     start: str,
-    end: str | None,
+    end: str,
     diff: bool,
     name: str | None,
     output: str,
@@ -59,11 +60,12 @@ def timeline(
     own = load_providers(provider)
     # Only the log has the text of a provider's error, and by default it would mix with the output.
     configure_logging("text")
+    has_end = click.get_current_context().get_parameter_source("end") is not ParameterSource.DEFAULT
     if diff:
-        sys.exit(compare(cluster, filenames, own, exchanges, start, end, output))
+        sys.exit(compare(cluster, filenames, own, exchanges, start, end if has_end else None, output))
     if recordings and start == "now":
         start = rfc3339(min(each.start for each in recordings.values()), fraction=True)
-        end = rfc3339(max(each.end for each in recordings.values()), fraction=True) if end is None else end
+        end = end if has_end else rfc3339(max(each.end for each in recordings.values()), fraction=True)
     if target is not None:
         live = cluster.run(lambda session: read_live(session, target))
         objects, now, reported = live.bodies, live.now, live.reported
@@ -89,7 +91,7 @@ def timeline(
     warn_of_other_schedules(objects, chosen)
     for number, schedule in enumerate(chosen):
         zoned = read_zone(zone or zone_name(schedule, inputs.schedules, exchanges), f"{schedule}: spec.timezone")
-        period = read_period(start, end or "+14d", zoned, now)
+        period = read_period(start, end, zoned, now)
         with _adding(reported):
             report = TimelineReport(inputs, schedule, period, zoned, now)
         if png:

@@ -24,7 +24,7 @@ class _Options(TypedDict):
     cluster: ClusterFlags
     filenames: tuple[str, ...]
     start: str
-    end: str | None
+    end: str
     diff: bool
     name: str | None
     output: str
@@ -52,8 +52,9 @@ class _Options(TypedDict):
     "--to",
     "end",
     metavar="T",
-    help="End of the period; a distance counts from --from. By default +14d; with --diff +366d, or up to three years "
-    "if the files change a later date.",
+    default="+14d",
+    help="End of the period; a distance counts from --from. Without it, --diff looks at 366 days, or at up to three "
+    "years if the files change a later date.",
 )
 @click.option(
     "--diff",
