@@ -128,7 +128,7 @@ async def test_retries_of_a_creation_that_hangs_write_no_status(fivespot_cluster
 
 
 @pytest.mark.contract("B1.16")
-async def test_a_refused_preparation_does_not_reset_the_back_off_of_a_refused_deletion(
+async def test_a_refused_preparation_does_not_change_the_pace_of_a_refused_deletion(
     fivespot_cluster: EmbeddedCluster,
 ) -> None:
     async with one_machine(fivespot_cluster) as rig:
@@ -136,7 +136,8 @@ async def test_a_refused_preparation_does_not_reset_the_back_off_of_a_refused_de
         tries = rig.fail(Fail(403), "delete", "machines")
         rig.edit(killSwitch=True)
         await asyncio.sleep(600)
-        assert tries.count <= 6
+        # A deletion is tried every 24 to 30 seconds.
+        assert 600 // 30 <= tries.count <= 1 + 600 // 24
 
 
 @pytest.mark.costly
@@ -151,7 +152,7 @@ async def test_a_schedule_that_does_not_decide_causes_no_tries_by_flapping(
         for flip in range(14):
             rig.active(bool(flip % 2))
             await asyncio.sleep(11)
-        assert tries.count <= 3
+        assert tries.count <= 1 + 14 * 11 // 24
 
 
 @pytest.mark.contract("B2.7")
