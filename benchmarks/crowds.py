@@ -3,7 +3,7 @@
 Each case creates the hosts, starts the manager, opens the schedule, closes it, and deletes the hosts. It runs on the
 embedded cluster in virtual time. The time of the API server and of the simulated Cluster API is left out.
 
-During the opening, "ui" is what ``--ui`` adds, and "pages" what the open pages of 64 owners add to that. Their share is
+During the opening, "ui" is what ``--ui`` adds, and "pages" what the open pages of the owners add to that. Their share is
 of the opening with ``--ui``. All three are measured in one run, so it depends little on the load of the computer.
 """
 
@@ -54,11 +54,11 @@ class _Case(NamedTuple):
     labelled: bool = False
     ids: bool = True
     lent: bool = True
-    pages: int = 0
+    pages: bool = False
 
 
 _CASES = {
-    "own": _Case(one_address=False, pages=STREAMS),
+    "own": _Case(one_address=False, pages=True),
     "shared": _Case(one_address=True, labelled=True),
     "copied": _Case(one_address=True, lent=False),
     "one-server": _Case(one_address=True, ids=False, lent=False),
@@ -115,16 +115,18 @@ def main() -> int:
     """Print one row for each case."""
     options = parser("crowds", __doc__)
     options.add_argument("--hosts", type=positive, default=2000, help="default: %(default)s")
+    options.add_argument("--owners", type=positive, default=STREAMS, help="default, and the most: %(default)s")
     options.add_argument("--only", choices=list(_CASES), action="append", help="repeatable; default: all")
     given = options.parse_args()
     with Path(os.devnull).open("wb") as nowhere:
         configure_logging(stream=nowhere)
-        rows = [run_virtual(_row(name, given.hosts), loop_factory=_AccountingLoop) for name in given.only or _CASES]
-    report(given, f"CPU seconds of the manager with {given.hosts} hosts", rows)
+        cases = given.only or _CASES
+        rows = [run_virtual(_row(name, given.hosts, given.owners), loop_factory=_AccountingLoop) for name in cases]
+    report(given, f"CPU seconds of the manager with {given.hosts} hosts of {given.owners} owners", rows)
     return 0
 
 
-async def _row(name: str, hosts: int) -> Row:
+async def _row(name: str, hosts: int, owners: int) -> Row:
     case, loop = _CASES[name], asyncio.get_running_loop()
     assert isinstance(loop, _AccountingLoop)
     row: Json = {"addresses": name}
@@ -156,13 +158,13 @@ async def _row(name: str, hosts: int) -> Row:
         window = {"days": ["mon"], "start": "01:00", "end": "02:00"}
         await client.create(_HOURS, _body(_HOURS, "night", {"windows": [window]}))
         for number in range(hosts):
-            await client.create(SCHEDULED_MACHINES, _host(case, number))
+            await client.create(SCHEDULED_MACHINES, _host(case, number, _owner(number % owners)))
         await system.sleep_until(_OPENING - 600)
         with loop.party("manager"):
             async with system.manager() as running:
                 await phase("start", SCHEDULED_MACHINES, lambda found: all("status" in each for each in found))
                 await system.sleep_until(_OPENING - 30)
-                async with _open_pages(loop, running.manager, case.pages):
+                async with _open_pages(loop, running.manager, owners if case.pages else 0):
                     await system.sleep_until(_OPENING)
                     loop.seconds.clear()
                     await phase("opening", MACHINES, run)
@@ -208,7 +210,7 @@ def _name(number: int) -> str:
 
 
 def _owner(number: int) -> str:
-    return f"owner-{number % STREAMS}@example.com"
+    return f"owner-{number}@example.com"
 
 
 def _body(resource: Resource, name: str, spec: Json, **metadata: Any) -> Json:
@@ -216,14 +218,14 @@ def _body(resource: Resource, name: str, spec: Json, **metadata: Any) -> Json:
     return {"apiVersion": resource.api_version, "kind": resource.kind, "metadata": metadata, "spec": spec}
 
 
-def _host(case: _Case, number: int) -> Json:
+def _host(case: _Case, number: int, owner: str) -> Json:
     address = "gateway.invalid" if case.one_address else f"{_name(number)}.invalid"
     server = {"address": address, "createAfterSeconds": _JOIN_SECONDS / 2 * (1 + number % 100 / 100)}
     spec = {
         "clusterName": "prod",
         "schedule": {"apiVersion": _HOURS.api_version, "kind": _HOURS.kind, "name": "night"},
         "gracefulShutdownTimeout": "0s",
-        "owners": {"users": [_owner(number)]},
+        "owners": {"users": [owner]},
         "bootstrapSpec": {"apiVersion": SIMULATED.bootstrap.api_version, "kind": SIMULATED.bootstrap.kind, "spec": {}},
         "infrastructureSpec": {
             "apiVersion": SIMULATED.machine.api_version,
