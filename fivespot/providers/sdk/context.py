@@ -185,7 +185,7 @@ class Context:
         one, the error of the last call is raised here. Treat the answer as read-only.
 
         If the ``until`` of the verdict has passed since the answer was asked for, the SDK asks again and repeats the
-        decision, once.
+        decision. If the source still gives the old answer, it is asked once more, up to five seconds after ``until``.
 
         With a ``Context`` that a test has made, ``fetch`` is simply called.
 

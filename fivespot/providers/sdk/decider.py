@@ -36,6 +36,8 @@ from .status import DECISION_FAILED, INVALID_SPEC
 
 DECISION_TIMED_OUT: Final = "DecisionTimedOut"
 
+_RENEWALS: Final = 2
+"""How often a decision is repeated with newer answers: those from the end of its verdict, and from a little later."""
 _SHORT_STEPS: Final = 16
 """Steps after which a decision that pauses (a generator) counts as long."""
 LONGEST_SECONDS: Final = 60.0
@@ -144,8 +146,10 @@ class Decider(Generic[Spec]):
                 guard.named = overran and partial(self._report_overrun, overran, limit)
                 with guard:
                     found = await self._call(prepared, at, context)
-                    until = found.until if isinstance(found, Verdict) else None
-                    if until is not None and until <= at and renew is not None and await renew(until):
+                    for _ in range(_RENEWALS):
+                        until = found.until if isinstance(found, Verdict) else None
+                        if until is None or until > at or renew is None or not await renew(until):
+                            break
                         found = await self._call(prepared, at, context)
                     return self._accept(found, at)
         except HungCallError as error:
@@ -281,7 +285,7 @@ def _validate_verdict(verdict: object, at: datetime) -> Verdict:
     if not isinstance(verdict, Verdict):
         raise MisuseError(f"decide answered {type(verdict).__name__} instead of a Verdict")
     if verdict.until is not None and verdict.until <= at:
-        raise MisuseError(f"decide answered a next change at {verdict.until}, which is not after {at}")
+        raise MisuseError(f"decide answered a next change at {verdict.until}, which is not after the current time")
     if type(verdict.active) is not bool:
         raise MisuseError(f"Verdict.active must be True or False, not {type(verdict.active).__name__}")
     _require(str, "reason and message", (verdict.reason, verdict.message))

@@ -9,9 +9,10 @@ from __future__ import annotations
 import asyncio
 import contextvars
 import math
+from collections import deque
 from collections.abc import Awaitable, Callable
 from dataclasses import dataclass, field, replace
-from datetime import UTC, datetime
+from datetime import UTC, datetime, timedelta
 from functools import partial
 from types import TracebackType
 from typing import Any, Final, NamedTuple
@@ -39,6 +40,9 @@ SOURCE_FAILING: Final = "SourceFailing"
 
 _POLLS_OF_TRUST: Final = 3
 _LONG_AGO: Final = datetime.min.replace(tzinfo=UTC)
+_SKEW: Final = 5.0
+"""Seconds by which a source may be late with its next answer, without costing a verdict."""
+_RENEWALS_A_MINUTE: Final = 6
 _JITTER: Final = 0.1
 _MARGIN: Final = 0.001
 _SAME_FUNCTION: Final = (
@@ -65,6 +69,8 @@ class _Request:
     :ivar error: of the last call, if that failed. Raising it lengthens its traceback, so ``trace`` keeps the original.
     :ivar settled: set at the end of each call, and cleared again.
     :ivar turn: done once the current call has a slot.
+    :ivar renewed_for: the end of the last verdict for which it was repeated ahead of its poll.
+    :ivar renewals: when the latest of those ends were noticed, on the monotonic clock.
     :ivar expiries: for each ``max_age`` with which ``value`` was read, the timer that wakes the readers.
     """
 
@@ -83,6 +89,8 @@ class _Request:
     call: asyncio.Task[None] | None = None
     next_call: asyncio.TimerHandle | None = None
     turn: asyncio.Future[None] | None = None
+    renewed_for: datetime | None = None
+    renewals: deque[float] = field(default_factory=partial(deque, maxlen=_RENEWALS_A_MINUTE))
     expiries: dict[float, asyncio.TimerHandle] = field(default_factory=dict)
 
 
@@ -134,21 +142,27 @@ class SharedRequests:
     async def renew(self, key: Key, ended: datetime) -> bool:
         """Ask again for the answers that a decision has read, if they were asked for before its verdict ended.
 
-        A source that is late itself is thus asked once more, and then at each poll. If such a request fails, its error
-        is raised.
+        A source that still gives the old answer is asked a few seconds later, because its clock may be behind, and then
+        at each poll. If such a request fails, its error is raised.
 
         :returns: whether there was such an answer.
         """
-        old = [each for each in self._read_now.get(key, ()) if each.asked < ended]
+        read, wanted = self._read_now.get(key, set()), ended
+        if not any(each.asked < ended for each in read):
+            wanted = ended + timedelta(seconds=min(_SKEW, self._provider.timeout / 2))
+            read = {each for each in read if each.renewed_for == ended}
+        old = [each for each in read if each.asked < wanted and self._may_renew(each, ended)]
+        if old and wanted > ended:
+            await asyncio.sleep(min(_SKEW, (wanted - self._clock.now()).total_seconds()) + _MARGIN)
         # Twice, because a call that is under way may have begun before that instant too.
         for _ in range(2):
-            due = [each for each in old if each.asked < ended and each.error is None]
+            due = [each for each in old if each.asked < wanted and each.error is None]
             for request in due:
                 self._start(request)
             for request in due:
                 await self._outcome(request, key)
         for request in old:
-            if request.error is not None and request.asked < ended:
+            if request.error is not None and request.asked < wanted:
                 raise request.error.with_traceback(request.trace)
         return bool(old)
 
@@ -199,6 +213,15 @@ class SharedRequests:
                 "raise max_age, or lower the provider's poll"
             )
         return max_age
+
+    def _may_renew(self, request: _Request, ended: datetime) -> bool:
+        """Count an end for which a request is repeated. A source whose answers end at once must not be flooded."""
+        if request.renewed_for != ended:
+            if len(request.renewals) == _RENEWALS_A_MINUTE and self._now() - request.renewals[0] < 60:
+                return False
+            request.renewed_for = ended
+            request.renewals.append(self._now())
+        return True
 
     def _age(self, request: _Request) -> float:
         return self._now() - request.answered

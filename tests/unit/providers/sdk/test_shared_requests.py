@@ -325,6 +325,32 @@ async def test_an_answer_that_has_ended_is_asked_for_again_once_for_all_schedule
             assert takes or len(rota.asked) == 1
 
 
+@pytest.mark.parametrize("late", [0.05, 4])
+async def test_a_source_whose_clock_is_a_little_behind_costs_no_verdict(late):
+    rota = Rota(late)
+    async with running(rota.decide, 3, poll=700) as schedules:
+        await rota.sleep_past_the_hour(-1)
+        rota.asked.clear()
+        for _ in range(14):
+            await asyncio.sleep(0.5)
+            assert all(map(is_ready, schedules))
+        assert ({each.status["active"] for each in schedules}, len(rota.asked)) == ({rota.now().hour % 2 == 0}, 2)
+
+
+@pytest.mark.parametrize(("lasts", "most"), [(-1, 12), (0, 75), (1, 75)])
+async def test_a_source_whose_answers_end_at_once_is_not_flooded(lasts, most):
+    class Fleeting(Rota):
+        async def shift(self):
+            await self.fetch("rota")
+            return True, self.now() + timedelta(seconds=lasts)
+
+    rota = Fleeting()
+    rota.problem = partial(asyncio.sleep, 0.05)
+    async with running(rota.decide, 3):
+        await asyncio.sleep(590)
+    assert 9 <= len(rota.asked) <= most
+
+
 async def test_a_source_that_is_late_with_its_next_answer_is_not_flooded():
     rota = Rota(late=300)
     async with running(rota.decide, 3) as schedules:
