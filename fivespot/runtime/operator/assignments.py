@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import inspect
 from collections.abc import Iterator, Mapping
 from typing import TYPE_CHECKING, Any
 
@@ -9,6 +10,7 @@ import msgspec
 
 from fivespot.runtime.objects import Condition
 from fivespot.runtime.objects.conditions import StoredCondition
+from fivespot.runtime.objects.model_members import members_of, names_of, unwrapped
 from fivespot.runtime.objects.models import encode_merge
 
 from .reports import RUNTIME_FIELDS, as_json
@@ -19,23 +21,27 @@ if TYPE_CHECKING:
 _Path = tuple[str, ...]
 
 
-def merged_patch(result: object, assigned: object, stored: object) -> dict[str, Any]:
-    """Return a result that is written as a merge patch, with the assigned fields that it does not name."""
+def merged_patch(result: object, assigned: object, stored: object) -> tuple[dict[str, Any], list[str]]:
+    """Return a result that is written as a merge patch, with the assigned fields that it does not state.
+
+    Also return the names of those for which it has a model's default, which the next run would write.
+    """
     patch: dict[str, Any] = msgspec.json.decode(encode_merge(result))
-    for path, value in list(_omitted(as_json(assigned), as_json(stored or {}), patch, patch)):
-        _put(patch, path, value)
-    return patch
+    omitted = list(_omitted(as_json(assigned), as_json(stored or {}), patch, _stated(result)))
+    names = [_name(path) for path, _ in omitted if path[-1] in _parent(patch, path)]
+    for path, value in omitted:
+        _parent(patch, path)[path[-1]] = value
+    return patch, names
 
 
 def merged_status(result: Status, assigned: object, stored: object) -> tuple[dict[str, Any], list[str]]:
     """Return a result with the assigned fields and conditions that it omits, and the names of those."""
     new, returned = as_json(assigned), as_json(result)
     changed = {name: value for name, value in new.items() if name not in RUNTIME_FIELDS}
-    stated = result.model_dump(mode="json", by_alias=True, exclude_unset=True)
     names = []
-    for path, value in list(_omitted(changed, as_json(stored or {}), returned, stated)):
-        _put(returned, path, value)
-        names.append(".".join(("status", *path)))
+    for path, value in list(_omitted(changed, as_json(stored or {}), returned, _stated(result))):
+        _parent(returned, path)[path[-1]] = value
+        names.append(_name(path))
     types = {each.type for each in _set_by_function(result)}
     for condition in _set_by_function(assigned):
         if condition.type not in types:
@@ -62,10 +68,36 @@ def _omitted(
             yield from (((name, *path), each) for path, each in below)
 
 
-def _put(fields: dict[str, Any], path: _Path, value: Any) -> None:
+def _stated(value: Any) -> Any:
+    """Return the members of a mapping or a model that the function has given, and likewise theirs."""
+    value = unwrapped(value)
+    if (members := members_of(dict(value) if isinstance(value, Mapping) else value)) is None:
+        return value
+    kind: Any = type(value)
+    for attribute, name in (names_of(kind) or {}).items():
+        if _is_default(value, attribute):
+            del members[name]
+    return {name: _stated(member) for name, member in members.items()}
+
+
+def _is_default(model: Any, attribute: str) -> bool:
+    if hasattr(model, "model_fields_set"):
+        return attribute not in model.model_fields_set
+    # Other models do not record what they were given. A default factory is taken to make an empty value.
+    parameter, value = inspect.signature(type(model)).parameters.get(attribute), getattr(model, attribute)
+    if parameter is None or parameter.default is parameter.empty:
+        return False
+    return bool(value == parameter.default) or value in ([], {})
+
+
+def _parent(fields: dict[str, Any], path: _Path) -> dict[str, Any]:
     for name in path[:-1]:
         fields = fields[name]
-    fields[path[-1]] = value
+    return fields
+
+
+def _name(path: _Path) -> str:
+    return ".".join(("status", *path))
 
 
 def _set_by_function(status: object) -> list[Condition]:

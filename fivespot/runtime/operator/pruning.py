@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from contextlib import suppress
 from typing import Final, NamedTuple
 
@@ -43,13 +43,17 @@ class _Child(NamedTuple):
     head: Head
 
 
-async def prune_children(shared: Shared, context: ReconcileContext, *, withheld_status: bool, unready: bool) -> None:
+async def prune_children(
+    shared: Shared, context: ReconcileContext, *, withheld_status: bool, unready: bool, turns_ready: Callable[[], bool]
+) -> bool:
     """Delete the children that a finished reconciliation has not applied, created or read by name.
 
     Only children with this controller's ``fivespot/pruned-by`` annotation are deleted.
 
     :param withheld_status: the function could have returned a status, and returned None.
     :param unready: the function has stated a Ready other than True.
+    :param turns_ready: whether the object becomes Ready although the function has not said so.
+    :returns: whether the children are left to a further run.
     """
     doubt = _doubt(context, withheld_status=withheld_status, unready=unready)
     unwanted: list[_Child] = []
@@ -59,6 +63,14 @@ async def prune_children(shared: Shared, context: ReconcileContext, *, withheld_
             context._warn_until_chosen(Topic("ChildKept", each.resource, each.key), message)
         else:
             unwanted.append(each)
+    # A function may state Ready=False only while the object lacks it. The next run shows whether this one does.
+    if unwanted and not context._children_complete and turns_ready():
+        return True
+    await _delete(shared, context, unwanted)
+    return False
+
+
+async def _delete(shared: Shared, context: ReconcileContext, unwanted: Sequence[_Child]) -> None:
     begun = 0
     try:
         for resource, key, head in unwanted:

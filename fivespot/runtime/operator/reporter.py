@@ -37,6 +37,7 @@ from .reports import (
     stated_ready,
     stored_status,
     untouched_fields,
+    with_stated_conditions,
 )
 from .shared import Shared, Unwritten
 
@@ -70,7 +71,26 @@ class Reporter:
         writes = run_writes.get()
         written = writes.statuses.get(self._context.key) if writes is not None else None
         self._function_wrote_status = written == self._shared.resource
-        return status if self._status is None else as_status(status, self._status)
+        if self._status is None:
+            return status
+        result = as_status(status, self._status)
+        return None if result is None else with_stated_conditions(result, self._context.object, self._newest())
+
+    def is_unready(self) -> bool:
+        """Whether the object has a stored Ready other than True."""
+        ready = _ready_in(stored_status(self._newest()))
+        return ready is not None and ready.get("status") != "True"
+
+    def turns_ready(self, result: Any, default: Condition) -> bool:
+        """Whether the object is to become Ready only because the result states no Ready, so that ``default`` counts."""
+        if self._status is None or stated_ready(result) is not None or not self.is_unready():
+            return False
+        common = self._shared.common_ready(self._context.object, default)
+        return common is not None and common.status == "True"
+
+    def _newest(self) -> Object:
+        read, cached = self._context.object, self._shared.objects.get(self._context.key)
+        return read if cached is None or cached.head.version <= read.head.version else cached
 
     def states_unready(self, result: Any) -> bool:
         """Whether the function has stated a Ready other than True, in its result or by a write of its own."""
@@ -80,7 +100,7 @@ class Reporter:
         read, writes = self._context.object, run_writes.get()
         written = () if writes is None else (writes.statuses.get(read.key), writes.restated.get(read.key))
         if ready is None and self._shared.resource in written:
-            ready = _ready_in(stored_status(self._shared.objects.get(read.key) or read))
+            ready = _ready_in(stored_status(self._newest()))
             if self._status is not None and ready == _ready_in(stored_status(read)):
                 return False  # the runtime's own report of an earlier run
         return ready is not None and ready.get("status") != "True"

@@ -131,17 +131,38 @@ def as_status(result: object, model: type[Status]) -> Status | None:
         raise MisuseError(f"reconcile returned a {type(result).__name__}; return a {model.__name__} or None")
     encoded = encode_json(result)
     try:
-        status = model.model_validate_json(encoded)
+        return model.model_validate_json(encoded)
     except ValueError as error:
         raise MisuseError(f"the result of reconcile is no {model.__name__}: {explain(error, ValueError)}") from None
-    # Validation makes every condition a StoredCondition. Those without a transition time were set by the function.
-    status.conditions = [
-        each
-        if getattr(each, "last_transition_time", None)
-        else Condition(each.type, each.status, each.reason, each.message)
-        for each in status.conditions
-    ]
-    return status
+
+
+def with_stated_conditions(status: Status, *sources: Object) -> Status:
+    """Return a result in which only the copies of stored conditions are of the type ``StoredCondition``.
+
+    Validation gives that type to every mapping, and a changed copy keeps it, although the function has stated those.
+
+    :param sources: the states of the object from which the function can have copied.
+    """
+    if all(type(each) is Condition for each in status.conditions):
+        return status
+    stored = [_content(each) for obj in sources for each in _stored_conditions(obj)]
+
+    def classified(given: Condition | Mapping[str, Any]) -> Condition:
+        each = given if isinstance(given, Condition) else msgspec.convert(given, StoredCondition)
+        is_copy = isinstance(each, StoredCondition) and _content(msgspec.to_builtins(each)) in stored
+        return each if is_copy else Condition(each.type, each.status, each.reason, each.message)
+
+    conditions = [classified(each) for each in status.conditions]
+    return status if conditions == status.conditions else status.model_copy(update={"conditions": conditions})
+
+
+def _stored_conditions(obj: Object) -> list[Mapping[str, Any]]:
+    conditions = stored_status(obj).get("conditions")
+    return [each for each in conditions if isinstance(each, dict)] if isinstance(conditions, list) else []
+
+
+def _content(condition: Mapping[str, Any]) -> list[Any]:
+    return [condition.get(name) or "" for name in ("type", "status", "reason", "message", "lastTransitionTime")]
 
 
 def dropped_fields(sent: Mapping[str, Any], response: Object) -> list[str]:

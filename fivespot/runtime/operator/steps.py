@@ -12,6 +12,7 @@ import inspect
 from collections.abc import Awaitable, Callable
 from contextlib import suppress
 from dataclasses import dataclass
+from functools import partial
 from typing import TYPE_CHECKING, Any, Final, Generic, NoReturn, TypeVar
 
 import structlog
@@ -212,16 +213,21 @@ class _Run(Generic[T]):
             if omitted:
                 self._refuse_omission(omitted)
             self._raise_if_interrupted()
-            if self._shared.prune:
-                withheld_status = declared.status is not None and returned is None
-                unready = self._reporter.states_unready(result)
-                await prune_children(self._shared, context, withheld_status=withheld_status, unready=unready)
+            postponed = bool(self._shared.prune) and await prune_children(
+                self._shared,
+                context,
+                withheld_status=declared.status is not None and returned is None,
+                unready=self._reporter.states_unready(result),
+                turns_ready=partial(self._reporter.turns_ready, result, _READY),
+            )
         except FivespotError as error:
             # The result may be the only record of what the run did.
             self._reported_error = error
             await self._reporter.write(result, _not_ready("ReconcileFailed", explain(error)), overrule=True)
             raise
         await self._reporter.write(result, _READY)
+        if postponed and not self._reporter.is_unready():
+            self._shared.controller.enqueue(context.key)
 
     async def _finalize(self, typed: T) -> None:
         context, declared, reporter = self._context, self._declared, self._reporter
@@ -299,8 +305,8 @@ class _Run(Generic[T]):
             return result, []
         stored = status_of(read_object(obj, model)[0])
         if self._declared.status is None:
-            return merged_patch(result, assigned, stored), []
-        merged, omitted = merged_status(result, assigned, stored)
+            return merged_patch(result, assigned, stored)
+        merged, omitted = merged_status(result, self._reporter.as_result(assigned), stored)
         return (self._reporter.as_result(merged) if omitted else result), omitted
 
     def _refuse_omission(self, omitted: list[str]) -> NoReturn:

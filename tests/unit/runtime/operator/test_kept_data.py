@@ -6,10 +6,11 @@ import asyncio
 from contextlib import suppress
 from datetime import datetime, timedelta
 
+import msgspec
 import pytest
 from structlog.testing import capture_logs
 
-from fivespot.runtime import AlreadyExistsError, Condition, Key, merge_patch
+from fivespot.runtime import AlreadyExistsError, Condition, Key, merge_patch, set_conditions
 from fivespot.runtime.operator import controller_for
 from fivespot.runtime.resources import CONFIG_MAPS, SECRETS, SERVICES
 from fivespot.runtime.telemetry.events import EVENTS
@@ -127,6 +128,26 @@ async def return_unready_mapping(wiki, context, status):
     return {"conditions": [ready | {"lastTransitionTime": "2027-01-01T00:00:00Z"} if type(wiki) is dict else ready]}
 
 
+async def return_unready_fields(wiki, context, status):
+    return programs.WikiStatus(conditions=[{"type": "Ready", "status": status, "reason": "SecretMissing"}])
+
+
+async def change_the_stored_ready(wiki, context, status):
+    wiki.status.conditions = [msgspec.structs.replace(each, status=status) for each in wiki.status.conditions]
+    return wiki.status
+
+
+async def assign_set_conditions(wiki, context, status):
+    ready = Condition("Ready", status, "SecretMissing")
+    wiki.status.conditions = set_conditions(wiki.status.conditions, [ready], generation=1, now=context.now)
+
+
+async def assign_unready_unless_stored(wiki, context, status):
+    if wiki.status.conditions[0].status != status:
+        await assign_unready(wiki, context, status)
+    return wiki.status
+
+
 async def write_unready(wiki, context, status):
     await context.client.patch_status(WIKIS, context.object, await return_unready_mapping({}, context, status))
 
@@ -138,6 +159,10 @@ async def write_unready(wiki, context, status):
         (Wiki, return_unready),
         (Wiki, assign_unready),
         (Wiki, return_unready_mapping),
+        (Wiki, return_unready_fields),
+        (Wiki, change_the_stored_ready),
+        (Wiki, assign_set_conditions),
+        (Wiki, assign_unready_unless_stored),
         (Wiki, write_unready),
         (dict, return_unready_mapping),
         (dict, write_unready),
@@ -161,9 +186,37 @@ async def test_a_run_that_is_not_ready_prunes_only_if_its_children_are_complete(
         await edit(cluster, public=False)
         assert "context.children_complete()" in (await warnings_hours_later(cluster))["ChildKept"]
         assert await cluster.client.list(CONFIG_MAPS, "default")
+        # With a Status, the runtime's Ready replaces one that the function has written itself.
+        assert state is write_unready or (await read(cluster, WIKIS, "status"))["conditions"][0]["status"] == status
     async with cluster.manager(declared(complete=True)):
         assert not await warnings_hours_later(cluster)
     assert not await cluster.client.list(CONFIG_MAPS, "default")
+
+
+@pytest.mark.parametrize("another_is_unready", [False, True])
+async def test_an_object_that_becomes_ready_again_is_pruned_at_once(cluster, another_is_unready) -> None:
+    runs = []
+
+    async def reconcile(wiki, context):
+        runs.append(wiki.spec.editors)
+        if wiki.spec.public:
+            await context.apply(CONFIG_MAPS, {})
+        elif wiki.spec.editors == "nobody":
+            await assign_unready(wiki, context, "False")
+        return wiki.status
+
+    def wait(wiki, context):
+        return programs.WikiStatus(conditions=[Condition("Ready", "False", "Waiting")])
+
+    others = [controller_for(WIKIS, Wiki, wait, name="another")] if another_is_unready else []
+    declared = controller_for(WIKIS, Wiki, reconcile, owns=[CONFIG_MAPS], prune=[CONFIG_MAPS])
+    async with cluster.manager(declared, *others, strict=True):
+        await edit(cluster, public=False, editors="nobody")
+        await edit(cluster, editors="ann")
+        await asyncio.sleep(1)
+        assert not await cluster.client.list(CONFIG_MAPS, "default")
+        await asyncio.sleep(600)
+    assert runs.count("ann") <= 2
 
 
 async def test_a_function_that_has_no_status_to_return_prunes_its_last_child(cluster) -> None:

@@ -7,6 +7,7 @@ import copy
 
 import msgspec
 import pytest
+from pydantic import create_model
 
 from fivespot.operator import (
     CONFIG_MAPS,
@@ -180,6 +181,37 @@ async def test_a_result_that_omits_an_assigned_field_of_a_part_is_refused(fivesp
     async with cluster.manager(controller_for(NOTES, Printed, reconcile)):
         status = await status_in(cluster, 5)
     assert (status["printer"], "status.printer.job" in ready(status)[2]) == ({"job": "17", "tray": "A4"}, True)
+
+
+class Progress(Model):
+    phase: str = ""
+    text_length: int = 0
+
+
+class ProgressStruct(msgspec.Struct, rename="camel"):
+    phase: str = "new"
+    text_length: int = 0
+
+
+@pytest.mark.parametrize("kind", [Progress, ProgressStruct])
+async def test_the_default_of_another_model_does_not_undo_an_assignment(cluster, kind) -> None:
+    made = []
+
+    def reconcile(note, context):
+        context.requeue_after = 60
+        if not note.status.phase.startswith("vm"):
+            made.append(f"vm-{len(made)}")
+            note.status.phase = made[-1]
+        return kind(text_length=3)
+
+    if kind is Progress:
+        model = create_model("Tracked", __base__=Model, status=(kind, kind()))
+    else:
+        model = msgspec.defstruct("Tracked", [("status", kind, msgspec.field(default_factory=kind))])
+    async with cluster.manager(controller_for(NOTES, model, reconcile)):
+        status = await status_in(cluster, 600)
+    assert (made, status["phase"], status["textLength"]) == (["vm-0"], "vm-0", 3)
+    assert "status.phase" in (await event_notes(cluster.client, "ReconcileFailed"))[0]
 
 
 async def test_without_a_status_model_the_assignments_and_the_result_are_merged(cluster) -> None:
