@@ -136,15 +136,17 @@ def as_status(result: object, model: type[Status]) -> Status | None:
         raise MisuseError(f"the result of reconcile is no {model.__name__}: {explain(error, ValueError)}") from None
 
 
-def with_stated_conditions(status: Status, *sources: Object) -> Status:
+def with_stated_conditions(status: Status, read: Object, newest: Object) -> Status:
     """Return a result in which only the copies of stored conditions are of the type ``StoredCondition``.
 
     Validation gives that type to every mapping, and a changed copy keeps it, although the function has stated those.
 
-    :param sources: the states of the object from which the function can have copied.
+    :param read: the object as the run read it.
+    :param newest: a later state, from which the function can have copied too.
     """
     if all(type(each) is Condition for each in status.conditions):
         return status
+    sources = [read] if newest is read else [read, newest]
     stored = [_content(each) for obj in sources for each in _stored_conditions(obj)]
 
     def classified(given: Condition | Mapping[str, Any]) -> Condition:
