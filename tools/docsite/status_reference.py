@@ -69,7 +69,7 @@ def written_names() -> dict[str, dict[str, str]]:
             f"controllers/scheduledmachineset/{each}.py" for each in ("status", "notes", "reconciler", "events")
         ],
         "ScheduledCapacity": ["controllers/scheduledcapacity/*.py", "contract/resolution.py"],
-        _ANY_SCHEDULE: ["providers/*.py", "providers/sdk/*.py"],
+        _ANY_SCHEDULE: ["providers/*.py", "providers/sdk/*.py", "verdicts/*.py"],
     }
     sources |= {kind: [f"providers/{module.split('.')[-2]}/*.py"] for kind, module in SHIPPED.items()}
     written: dict[str, dict[str, str]] = defaultdict(dict)
