@@ -9,6 +9,7 @@ from typing import Any, Final
 
 from fivespot.api import InvalidObject, names, validate
 from fivespot.api.scheduledmachineset import MAX_HOSTS, Host, MemberMetadata
+from fivespot.cli.shared.workstation_login import LOGIN_LABEL, login_as_label
 from fivespot.lending.servers import server_at
 from fivespot.lending.status import mapping_at
 from fivespot.runtime import ConfigError
@@ -72,8 +73,7 @@ def read_inventory(raw: bytes, reading: Reading, account: Account) -> list[Json]
     _check_guessed_addresses(fields.get(ADDRESS, ()), reading.titles)
     for path, cells in fields.items():
         for cell, value in zip(cells, _values(cells, reading, account), strict=True):
-            # Host names know no case, and the names of objects are in lower case.
-            _put(hosts[cell.line], path, value.lower() if path == NAME else value)
+            _put(hosts[cell.line], path, _as_stored(path, value))
     account.warnings += _replaced_lists(fields, reading.template)
     hosts = {line: _with_lists(host, line, ()) for line, host in hosts.items()}
 
@@ -86,6 +86,13 @@ def read_inventory(raw: bytes, reading: Reading, account: Account) -> list[Json]
     if ADDRESS in fields and without_address:
         account.warnings.append(f"{lines_text(without_address)}: no address, so the template's applies if it has one")
     return list(hosts.values())
+
+
+def _as_stored(path: Path, value: Any) -> Any:
+    if path == NAME:
+        # Host names know no case, and the names of objects are in lower case.
+        return value.lower()
+    return login_as_label(value) if path == ("labels", LOGIN_LABEL) else value
 
 
 def have_addresses(hosts: Iterable[Json]) -> bool:

@@ -5,6 +5,7 @@ import yaml
 from click.testing import CliRunner
 
 from fivespot.cli.main import cli
+from fivespot.cli.shared.workstation_login import login_in_label
 from fivespot.runtime import ConfigError
 
 LONDON = {"apiVersion": "spotschedules.5spot.finos.org/v1alpha1", "kind": "CompositeSchedule", "name": "london"}
@@ -187,3 +188,9 @@ def test_a_host_that_shares_fields_by_an_anchor_keeps_them_when_the_other_leaves
     manifest.write_text(COMMENTED.partition("    # Ask")[0] + hosts)
     CliRunner().invoke(cli, ["hosts", "-", "--into", str(manifest)], input="name\nlab-2\n", catch_exceptions=False)
     assert yaml.safe_load(manifest.read_text())["spec"]["hosts"] == [{"name": "lab-2", "owners": {"users": ["ana"]}}]
+
+
+@pytest.mark.parametrize("login", ["ana", "ana_at_home", "ana.lee@corp.example.com"])
+def test_a_login_survives_its_label(imported, login):
+    [host] = imported([RACK], f"name,labels.workstation-login\nrack,{login}\n")
+    assert login_in_label(host["labels"]["workstation-login"]) == login
