@@ -80,11 +80,14 @@ class OverrideEntry(ApiModel):
     active: bool
     """Whether machines should exist while it holds."""
     from_: Annotated[Instant | None, Field(alias="from")] = None
-    """Start, such as 2027-01-31T06:00:00Z; by default the time at which the controller first sees it."""
+    """Start, such as 2027-01-31T06:00:00Z; by default the time at which the controller first sees it. Without it, a
+    restore or move that loses the status starts the override again. An edit of from or active makes a new override. A
+    space may stand for the T."""
     until: OverrideEnd = NEXT_TRANSITION
     """End: an instant such as 2027-01-31T18:00:00Z; nextTransition, the time at which the schedule itself would next
-    change; or forever, until it is removed.
-    """
+    change; or forever, until it is removed. The time of nextTransition is fixed at the start. If the schedule never
+    changes, such an override lasts until it is removed; if it cannot know its next change, until one is seen. An edit
+    of until also extends an override that has ended."""
     reason: Annotated[str, Field(max_length=256)] | None = None
     """Reason for the override, for people."""
 

@@ -61,7 +61,8 @@ spec:
               afterHorizon:
                 description: Behaviour after the end of the exchange's data, or after extendUntil. With Sessions,
                   the default, the usual week goes on, with provisional holidays where fivespot has them. With Hold
-                  there is no verdict, and machines stay as they are.
+                  there is no verdict, and machines stay as they are. The data ends at local midnight after status.calendar.lastDate,
+                  or earlier if the next session would open before then.
                 type: string
                 enum:
                 - Hold
@@ -396,7 +397,8 @@ spec:
                     rule: self.matches(r'^([1-8][0-9]{3}-((0[13578]|1[02])-(0[1-9]|[12][0-9]|3[01])|(0[469]|11)-(0[1-9]|[12][0-9]|30)|02-(0[1-9]|1[0-9]|2[0-8]))|([1-8][0-9](0[48]|[2468][048]|[13579][26])|([2468][048]|[1357][26])00)-02-29)$')
                 maxItems: 366
               earlyCloses:
-                description: Local dates on which nothing is open from some time on.
+                description: Local dates on which nothing is open from some time on. Of several for one date, the
+                  first counts.
                 type: array
                 default: []
                 items:
@@ -440,7 +442,8 @@ spec:
                     rule: has(self.closeHour) != has(self.close)
                 maxItems: 366
               lateOpens:
-                description: Local dates on which nothing is open before some time.
+                description: Local dates on which nothing is open before some time. Of several for one date, the
+                  first counts.
                 type: array
                 items:
                   description: A local date on which nothing is open before some time. The first entry for a date
@@ -632,7 +635,9 @@ spec:
                 - Keep
                 - GiveBack
               validFrom:
-                description: Not active before this instant, such as 2027-01-01T00:00:00Z.
+                description: Not active before this instant, such as 2027-01-01T00:00:00Z. Under a composite's not,
+                  it takes over from a calendar of the same exchange. Without exchange, it takes over from one that
+                  ends at this instant or has the same time zone.
                 type: string
                 maxLength: 64
                 x-kubernetes-validations:
@@ -702,7 +707,8 @@ spec:
                       type: boolean
                     from:
                       description: Start, such as 2027-01-31T06:00:00Z; by default the time at which the controller
-                        first sees it.
+                        first sees it. Without it, a restore or move that loses the status starts the override again.
+                        An edit of from or active makes a new override. A space may stand for the T.
                       type: string
                       maxLength: 64
                       x-kubernetes-validations:
@@ -711,7 +717,10 @@ spec:
                           ]([01][0-9]|2[0-3]):[0-5][0-9]:[0-5][0-9]([.][0-9]{1,9})?(Z|[+-]([01][0-9]|2[0-3]):[0-5][0-9])$')
                     until:
                       description: 'End: an instant such as 2027-01-31T18:00:00Z; nextTransition, the time at which
-                        the schedule itself would next change; or forever, until it is removed.'
+                        the schedule itself would next change; or forever, until it is removed. The time of nextTransition
+                        is fixed at the start. If the schedule never changes, such an override lasts until it is
+                        removed; if it cannot know its next change, until one is seen. An edit of until also extends
+                        an override that has ended.'
                       type: string
                       default: nextTransition
                       maxLength: 64

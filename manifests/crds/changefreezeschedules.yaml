@@ -251,7 +251,8 @@ spec:
                       - message: must be a day and a time of day such as "mon 06:00"
                         rule: self.matches(r'^(mon|tue|wed|thu|fri|sat|sun) +([01][0-9]|2[0-3]):[0-5][0-9]$')
                     until:
-                      description: 'Day and local time at which it closes: the first such time after from.'
+                      description: 'Day and local time at which it closes: the first such time after from. The same
+                        moment as from means the whole week.'
                       type: string
                       maxLength: 32
                       x-kubernetes-validations:
@@ -263,7 +264,10 @@ spec:
                       properties:
                         rule:
                           description: 'The parts of an iCalendar RRULE that make sense for dates: FREQ, INTERVAL,
-                            BYDAY, BYMONTHDAY, BYMONTH, BYSETPOS, WKST and UNTIL, such as FREQ=MONTHLY;BYDAY=1SA.'
+                            BYDAY, BYMONTHDAY, BYMONTH, BYSETPOS, WKST and UNTIL, such as FREQ=MONTHLY;BYDAY=1SA.
+                            INTERVAL is at most 366 days, 53 weeks, 120 months or 10 years. A date that a month
+                            lacks is left out, and the next date is searched for over 28 years. At most 8 windows
+                            can have a rule.'
                           type: string
                           maxLength: 256
                           x-kubernetes-validations:
@@ -272,7 +276,7 @@ spec:
                             rule: self.matches(r'^(RRULE:)?FREQ=(DAILY|WEEKLY|MONTHLY|YEARLY)(;[A-Z]+=[-+A-Z0-9,]+)*;?$')
                         startDate:
                           description: 'The local date YYYY-MM-DD from which it counts: required with INTERVAL,
-                            and where the rule names no day.'
+                            and where the rule names no day. No earlier date matches.'
                           type: string
                           maxLength: 32
                           x-kubernetes-validations:
@@ -320,6 +324,7 @@ spec:
                 maxItems: 8
               filter:
                 description: Selects events of the feeds. By default every event that is not cancelled is a freeze.
+                  An event has to meet every condition that is set, and case is ignored.
                 type: object
                 properties:
                   categories:
@@ -428,7 +433,8 @@ spec:
                       type: boolean
                     from:
                       description: Start, such as 2027-01-31T06:00:00Z; by default the time at which the controller
-                        first sees it.
+                        first sees it. Without it, a restore or move that loses the status starts the override again.
+                        An edit of from or active makes a new override. A space may stand for the T.
                       type: string
                       maxLength: 64
                       x-kubernetes-validations:
@@ -437,7 +443,10 @@ spec:
                           ]([01][0-9]|2[0-3]):[0-5][0-9]:[0-5][0-9]([.][0-9]{1,9})?(Z|[+-]([01][0-9]|2[0-3]):[0-5][0-9])$')
                     until:
                       description: 'End: an instant such as 2027-01-31T18:00:00Z; nextTransition, the time at which
-                        the schedule itself would next change; or forever, until it is removed.'
+                        the schedule itself would next change; or forever, until it is removed. The time of nextTransition
+                        is fixed at the start. If the schedule never changes, such an override lasts until it is
+                        removed; if it cannot know its next change, until one is seen. An edit of until also extends
+                        an override that has ended.'
                       type: string
                       default: nextTransition
                       maxLength: 64

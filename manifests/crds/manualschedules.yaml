@@ -90,7 +90,8 @@ spec:
                       type: boolean
                     from:
                       description: Start, such as 2027-01-31T06:00:00Z; by default the time at which the controller
-                        first sees it.
+                        first sees it. Without it, a restore or move that loses the status starts the override again.
+                        An edit of from or active makes a new override. A space may stand for the T.
                       type: string
                       maxLength: 64
                       x-kubernetes-validations:
@@ -99,7 +100,10 @@ spec:
                           ]([01][0-9]|2[0-3]):[0-5][0-9]:[0-5][0-9]([.][0-9]{1,9})?(Z|[+-]([01][0-9]|2[0-3]):[0-5][0-9])$')
                     until:
                       description: 'End: an instant such as 2027-01-31T18:00:00Z; nextTransition, the time at which
-                        the schedule itself would next change; or forever, until it is removed.'
+                        the schedule itself would next change; or forever, until it is removed. The time of nextTransition
+                        is fixed at the start. If the schedule never changes, such an override lasts until it is
+                        removed; if it cannot know its next change, until one is seen. An edit of until also extends
+                        an override that has ended.'
                       type: string
                       default: nextTransition
                       maxLength: 64

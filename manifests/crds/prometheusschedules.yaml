@@ -50,7 +50,8 @@ spec:
                 - message: must be the name that an administrator gave to a Prometheus, not a URL
                   rule: self.matches(r'^[a-z0-9]([-a-z0-9]{0,61}[a-z0-9])?$')
               query:
-                description: A PromQL expression that returns one series or a scalar.
+                description: A PromQL expression that returns one series or a scalar. To be active while a value
+                  is low, such as a price, negate the query and the thresholds.
                 type: string
                 maxLength: 4096
                 minLength: 1
@@ -59,11 +60,13 @@ spec:
                 type: number
               deactivateBelow:
                 description: The schedule becomes inactive when the value is less than this. By default it does
-                  as soon as the value is not above activateAbove.
+                  as soon as the value is not above activateAbove. A count is never below 0, so write 1 to wait
+                  for an empty queue.
                 type: number
               for:
                 description: Time for which the value must stay beyond a threshold before the verdict changes, in
-                  either direction.
+                  either direction. It survives a restart, and starts over after a failed query, an edit of the
+                  query or the thresholds, and an outage of the manager.
                 type: string
                 default: 0s
                 maxLength: 32
@@ -99,7 +102,8 @@ spec:
                     \u03BC]s|[.][0-9]+([nu\xB5\u03BCm]?s|m|h))+)$') || duration(self) >= duration('5s')"
               maxAge:
                 description: Age beyond which a sample is stale, at least 5s. By default Prometheus' own lookback
-                  applies, usually 5m.
+                  applies, usually 5m. Older servers such as Prometheus 2.42 ignore this lookback, so there write
+                  sum(last_over_time(jobs[2m])). VictoriaMetrics counts ages from 30 seconds in the past.
                 type: string
                 maxLength: 32
                 x-kubernetes-validations:
@@ -148,7 +152,8 @@ spec:
                       type: boolean
                     from:
                       description: Start, such as 2027-01-31T06:00:00Z; by default the time at which the controller
-                        first sees it.
+                        first sees it. Without it, a restore or move that loses the status starts the override again.
+                        An edit of from or active makes a new override. A space may stand for the T.
                       type: string
                       maxLength: 64
                       x-kubernetes-validations:
@@ -157,7 +162,10 @@ spec:
                           ]([01][0-9]|2[0-3]):[0-5][0-9]:[0-5][0-9]([.][0-9]{1,9})?(Z|[+-]([01][0-9]|2[0-3]):[0-5][0-9])$')
                     until:
                       description: 'End: an instant such as 2027-01-31T18:00:00Z; nextTransition, the time at which
-                        the schedule itself would next change; or forever, until it is removed.'
+                        the schedule itself would next change; or forever, until it is removed. The time of nextTransition
+                        is fixed at the start. If the schedule never changes, such an override lasts until it is
+                        removed; if it cannot know its next change, until one is seen. An edit of until also extends
+                        an override that has ended.'
                       type: string
                       default: nextTransition
                       maxLength: 64

@@ -243,7 +243,8 @@ spec:
                       - message: must be a day and a time of day such as "mon 06:00"
                         rule: self.matches(r'^(mon|tue|wed|thu|fri|sat|sun) +([01][0-9]|2[0-3]):[0-5][0-9]$')
                     until:
-                      description: 'Day and local time at which it closes: the first such time after from.'
+                      description: 'Day and local time at which it closes: the first such time after from. The same
+                        moment as from means the whole week.'
                       type: string
                       maxLength: 32
                       x-kubernetes-validations:
@@ -255,7 +256,10 @@ spec:
                       properties:
                         rule:
                           description: 'The parts of an iCalendar RRULE that make sense for dates: FREQ, INTERVAL,
-                            BYDAY, BYMONTHDAY, BYMONTH, BYSETPOS, WKST and UNTIL, such as FREQ=MONTHLY;BYDAY=1SA.'
+                            BYDAY, BYMONTHDAY, BYMONTH, BYSETPOS, WKST and UNTIL, such as FREQ=MONTHLY;BYDAY=1SA.
+                            INTERVAL is at most 366 days, 53 weeks, 120 months or 10 years. A date that a month
+                            lacks is left out, and the next date is searched for over 28 years. At most 8 windows
+                            can have a rule.'
                           type: string
                           maxLength: 256
                           x-kubernetes-validations:
@@ -264,7 +268,7 @@ spec:
                             rule: self.matches(r'^(RRULE:)?FREQ=(DAILY|WEEKLY|MONTHLY|YEARLY)(;[A-Z]+=[-+A-Z0-9,]+)*;?$')
                         startDate:
                           description: 'The local date YYYY-MM-DD from which it counts: required with INTERVAL,
-                            and where the rule names no day.'
+                            and where the rule names no day. No earlier date matches.'
                           type: string
                           maxLength: 32
                           x-kubernetes-validations:
@@ -284,21 +288,26 @@ spec:
                 maxItems: 64
               holidays:
                 description: The place whose public holidays have the hours of a Sunday. The night before a holiday
-                  ends as written, and exceptions outrank it.
+                  ends as written, and exceptions outrank it. A window with from and until is cut at a holiday's
+                  midnights, but a last morning that ends by noon belongs to the night before. Windows of recurring
+                  dates open on a holiday only if it falls on the day in countAs. A weekend day that is officially
+                  worked keeps the weekend's hours, with a warning.
                 type: object
                 properties:
                   country:
-                    description: The two capital letters of the country in ISO 3166, such as DE.
+                    description: The two capital letters of the country in ISO 3166, such as DE. Quote "NO", which
+                      YAML reads as a boolean.
                     type: string
                     maxLength: 64
                     minLength: 1
                   subdivision:
                     description: The code of a state or province, such as BY. Without it only the holidays of the
-                      whole country count.
+                      whole country count. AU, CA, CH, ES, GB and MY need one.
                     type: string
                     maxLength: 64
                   countAs:
-                    description: The day whose hours and windows a holiday has; by default sun.
+                    description: The day whose hours and windows a holiday has; by default sun. Write sat where
+                      the weekend is Friday and Saturday.
                     type: string
                     enum:
                     - mon
@@ -322,7 +331,8 @@ spec:
                 required:
                 - country
               exceptions:
-                description: Local dates with other windows, or none, in place of the weekly rules.
+                description: Local dates with other windows, or none, in place of the weekly rules. A window with
+                  from and until is cut at the midnights of the date, and all its hoursOfDay are removed.
                 type: array
                 items:
                   description: A local date on which the weekly rules do not apply.
@@ -462,7 +472,8 @@ spec:
                       type: boolean
                     from:
                       description: Start, such as 2027-01-31T06:00:00Z; by default the time at which the controller
-                        first sees it.
+                        first sees it. Without it, a restore or move that loses the status starts the override again.
+                        An edit of from or active makes a new override. A space may stand for the T.
                       type: string
                       maxLength: 64
                       x-kubernetes-validations:
@@ -471,7 +482,10 @@ spec:
                           ]([01][0-9]|2[0-3]):[0-5][0-9]:[0-5][0-9]([.][0-9]{1,9})?(Z|[+-]([01][0-9]|2[0-3]):[0-5][0-9])$')
                     until:
                       description: 'End: an instant such as 2027-01-31T18:00:00Z; nextTransition, the time at which
-                        the schedule itself would next change; or forever, until it is removed.'
+                        the schedule itself would next change; or forever, until it is removed. The time of nextTransition
+                        is fixed at the start. If the schedule never changes, such an override lasts until it is
+                        removed; if it cannot know its next change, until one is seen. An edit of until also extends
+                        an override that has ended.'
                       type: string
                       default: nextTransition
                       maxLength: 64

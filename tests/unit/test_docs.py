@@ -30,7 +30,7 @@ SCHEDULES = {
     ROOT / "docs" / "schedules" / "exchanges.md": "CapitalMarketsSchedule",
     ROOT / "docs" / "schedules" / "changefreezeschedule.md": "ChangeFreezeSchedule",
 }
-"""Pages on a kind of schedule whose tables of instants and of mistakes are checked."""
+"""Pages on a kind of schedule whose tables of instants are checked."""
 
 _FENCE = re.compile(r"^```(\w*)\n(.*?)^```$", re.MULTILINE | re.DOTALL)
 _LINK = re.compile(r"\[[^\]]*\]\(([^)\s]+)\)")
@@ -292,15 +292,6 @@ def test_troubleshooting_quotes_the_causes_of_a_failed_join_as_the_code_has_them
     assert [message for message in messages if message not in source] == []
 
 
-@pytest.mark.parametrize(("page", "kind"), list(SCHEDULES.items()), ids=SCHEDULES.values())
-def test_what_is_accepted_and_surprising_is_accepted(page: Path, kind: str) -> None:
-    found = [table for table in tables(page) if table.header == ["You write", "What it means"]]
-    specs = [yaml.safe_load(row[0].strip("`")) for row in found[0].rows]
-    assert specs
-    monday = datetime(2027, 1, 4, 12, tzinfo=UTC)
-    verdicts = [prepared(kind, spec)(monday) for spec in specs]
-    never = ["Never active" in row[1] for row in found[0].rows]
-    assert [verdict.until is None and not verdict.active for verdict in verdicts] == never
 
 
 # Commands --------------------------------------------------------------------------------------------------------

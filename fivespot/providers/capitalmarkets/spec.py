@@ -289,7 +289,8 @@ class CapitalMarketsScheduleSpec(ApiModel):
     after_horizon: Literal["Hold", "Sessions"] | None = None
     """Behaviour after the end of the exchange's data, or after extendUntil. With Sessions, the default, the usual week
     goes on, with provisional holidays where fivespot has them. With Hold there is no verdict, and machines stay as they
-    are."""
+    are. The data ends at local midnight after status.calendar.lastDate, or earlier if the next session would open
+    before then."""
     timezone: TimeZone = "UTC"
     """IANA name of the market's time zone, such as America/New_York. Leave it out with exchange."""
     enabled: bool | None = None
@@ -299,9 +300,9 @@ class CapitalMarketsScheduleSpec(ApiModel):
     holidays: Annotated[list[LocalDate], Field(max_length=366)] = Field(default=[])
     """Local dates YYYY-MM-DD on which the market is closed from midnight to midnight."""
     early_closes: Annotated[list[EarlyCloseSpec], Field(max_length=366)] = Field(default=[])
-    """Local dates on which nothing is open from some time on."""
+    """Local dates on which nothing is open from some time on. Of several for one date, the first counts."""
     late_opens: Annotated[list[LateOpenSpec], Field(max_length=366)] | None = None
-    """Local dates on which nothing is open before some time."""
+    """Local dates on which nothing is open before some time. Of several for one date, the first counts."""
     special_sessions: Annotated[list[SpecialSessionSpec], Field(max_length=366)] | None = None
     """Sessions on single dates. A date that has any has these and nothing else: no weekly session, and no holiday,
     early close or late open changes them."""
@@ -310,7 +311,9 @@ class CapitalMarketsScheduleSpec(ApiModel):
     machines are removed and created again.
     """
     valid_from: Instant | None = None
-    """Not active before this instant, such as 2027-01-01T00:00:00Z."""
+    """Not active before this instant, such as 2027-01-01T00:00:00Z. Under a composite's not, it takes over from a
+    calendar of the same exchange. Without exchange, it takes over from one that ends at this instant or has the same
+    time zone."""
     valid_until: Instant | None = None
     """Not active at and after this instant."""
     lead_time: LongDuration | None = None

@@ -102,7 +102,8 @@ class ChangeFreezeScheduleSpec(ApiModel):
     config_maps: Annotated[list[FeedReference], Field(max_length=8)] | None = None
     """ConfigMaps with iCalendar feeds. An administrator must list the namespace in --calendar-namespaces."""
     filter: EventFilter | None = None
-    """Selects events of the feeds. By default every event that is not cancelled is a freeze."""
+    """Selects events of the feeds. By default every event that is not cancelled is a freeze. An event has to meet every
+    condition that is set, and case is ignored."""
     valid_from: Instant | None = None
     """Not active before this instant, such as 2027-01-01T00:00:00Z."""
     valid_until: Instant | None = None

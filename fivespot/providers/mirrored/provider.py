@@ -53,7 +53,9 @@ class MirroredScheduleSpec(ApiModel):
     """The schedule to follow."""
 
     source: MirrorSource
-    """The schedule whose verdict is passed on while no override decides."""
+    """The schedule whose verdict is passed on while no override decides. Its next change is passed on too, but not its
+    spec or messages. Without a grant the mirror reports NotGranted, whether or not the source exists. A manager with
+    --namespaces has to watch both namespaces."""
 
 
 class MirroredScheduleStatus(ScheduleStatus):

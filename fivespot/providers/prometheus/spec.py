@@ -40,18 +40,23 @@ class PrometheusScheduleSpec(ApiModel):
     ] = DEFAULT_ENDPOINT
     """The Prometheus to ask, by the name that the manager's --prometheus flag gives it."""
     query: Annotated[str, Field(min_length=1, max_length=4096)]
-    """A PromQL expression that returns one series or a scalar."""
+    """A PromQL expression that returns one series or a scalar. To be active while a value is low, such as a price,
+    negate the query and the thresholds."""
     activate_above: float
     """The schedule becomes active when the value is greater than this."""
     deactivate_below: float | None = None
     """The schedule becomes inactive when the value is less than this. By default it does as soon as the value is not
-    above activateAbove."""
+    above activateAbove. A count is never below 0, so write 1 to wait for an empty queue."""
     for_: Annotated[Duration, Field(alias="for")] = "0s"
-    """Time for which the value must stay beyond a threshold before the verdict changes, in either direction."""
+    """Time for which the value must stay beyond a threshold before the verdict changes, in either direction. It
+    survives a restart, and starts over after a failed query, an edit of the query or the thresholds, and an outage of
+    the manager."""
     interval: _Period = "30s"
     """Time between two queries, at least 5s. It varies by a tenth, so that queries are spread."""
     max_age: _Period | None = None
-    """Age beyond which a sample is stale, at least 5s. By default Prometheus' own lookback applies, usually 5m."""
+    """Age beyond which a sample is stale, at least 5s. By default Prometheus' own lookback applies, usually 5m. Older
+    servers such as Prometheus 2.42 ignore this lookback, so there write sum(last_over_time(jobs[2m])). VictoriaMetrics
+    counts ages from 30 seconds in the past."""
     on_empty: Literal["Hold", "Inactive", "Active"] = "Hold"
     """The meaning of an empty result. Hold: Ready is False and machines stay as they are. Inactive, Active: as a value
     beyond that threshold, also while the result is empty because an exporter or a store is down."""

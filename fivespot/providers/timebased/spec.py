@@ -63,9 +63,12 @@ class RecurrenceSpec(ApiModel):
         ),
     ]
     """The parts of an iCalendar RRULE that make sense for dates: FREQ, INTERVAL, BYDAY, BYMONTHDAY, BYMONTH, BYSETPOS,
-    WKST and UNTIL, such as FREQ=MONTHLY;BYDAY=1SA."""
+    WKST and UNTIL, such as FREQ=MONTHLY;BYDAY=1SA. INTERVAL is at most 366 days, 53 weeks, 120 months or 10 years. A
+    date that a month lacks is left out, and the next date is searched for over 28 years. At most 8 windows can have a
+    rule."""
     start_date: LocalDate | None = None
-    """The local date YYYY-MM-DD from which it counts: required with INTERVAL, and where the rule names no day."""
+    """The local date YYYY-MM-DD from which it counts: required with INTERVAL, and where the rule names no day. No
+    earlier date matches."""
 
 
 class Window(ApiModel):
@@ -96,7 +99,8 @@ class Window(ApiModel):
     from_: Annotated[FromMoment | None, Field(alias="from")] = None
     """Day and local time at which a window of several days opens, such as "mon 06:00"."""
     until: UntilMoment | None = None
-    """Day and local time at which it closes: the first such time after from."""
+    """Day and local time at which it closes: the first such time after from. The same moment as from means the whole
+    week."""
     recurrence: RecurrenceSpec | None = None
     """Dates that the window starts on, in place of days."""
 
@@ -133,11 +137,13 @@ class HolidaysSpec(ApiModel):
     EXAMPLE: ClassVar[str] = "{country: DE, subdivision: BY}"
 
     country: Annotated[str, Field(min_length=1, max_length=64)]
-    """The two capital letters of the country in ISO 3166, such as DE."""
+    """The two capital letters of the country in ISO 3166, such as DE. Quote "NO", which YAML reads as a boolean."""
     subdivision: Annotated[str, Field(max_length=64)] | None = None
-    """The code of a state or province, such as BY. Without it only the holidays of the whole country count."""
+    """The code of a state or province, such as BY. Without it only the holidays of the whole country count. AU, CA, CH,
+    ES, GB and MY need one."""
     count_as: Literal["mon", "tue", "wed", "thu", "fri", "sat", "sun"] | None = None
-    """The day whose hours and windows a holiday has; by default sun."""
+    """The day whose hours and windows a holiday has; by default sun. Write sat where the weekend is Friday and
+    Saturday."""
     extra_dates: Annotated[list[LocalDate], Field(max_length=1000)] | None = None
     """Further local dates YYYY-MM-DD that count as holidays, such as a company's own days off."""
 
@@ -162,9 +168,12 @@ class TimeBasedSpotScheduleSpec(ApiModel):
     or overlap are one."""
     holidays: HolidaysSpec | None = None
     """The place whose public holidays have the hours of a Sunday. The night before a holiday ends as written, and
-    exceptions outrank it."""
+    exceptions outrank it. A window with from and until is cut at a holiday's midnights, but a last morning that ends by
+    noon belongs to the night before. Windows of recurring dates open on a holiday only if it falls on the day in
+    countAs. A weekend day that is officially worked keeps the weekend's hours, with a warning."""
     exceptions: Annotated[list[DateExceptionSpec], Field(max_length=1000), list_map("date")] | None = None
-    """Local dates with other windows, or none, in place of the weekly rules."""
+    """Local dates with other windows, or none, in place of the weekly rules. A window with from and until is cut at the
+    midnights of the date, and all its hoursOfDay are removed."""
     valid_from: Instant | None = None
     """Not active before this instant, such as 2027-01-01T00:00:00Z."""
     valid_until: Instant | None = None

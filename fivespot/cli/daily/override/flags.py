@@ -95,6 +95,9 @@ def set_override(**options: Unpack[_SetOptions]) -> None:
     cannot hold forever.
 
     Only this entry is written, by server-side apply, so overrides of other people and of a Git repository stay.
+
+    With -o json it prints namespace, schedule, message and override, whether that is effective at some time and was
+    written, and the machines and pools that follow the schedule. The exit code is 0 even if it changes nothing.
     """
     from .command import set_override as run
 
@@ -120,7 +123,10 @@ class _ClearOptions(TypedDict):
 @timezone_option
 @cluster_options
 def clear(**options: Unpack[_ClearOptions]) -> None:
-    """Remove overrides; by default those that this command made without --from."""
+    """Remove overrides; by default those that this command made without --from.
+
+    With -o json it prints namespace, schedule, message and the names that it removed.
+    """
     from .command import clear as run
 
     run(**options)

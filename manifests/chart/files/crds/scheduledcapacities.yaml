@@ -306,7 +306,8 @@ spec:
                       type: boolean
                     from:
                       description: Start, such as 2027-01-31T06:00:00Z; by default the time at which the controller
-                        first sees it.
+                        first sees it. Without it, a restore or move that loses the status starts the override again.
+                        An edit of from or active makes a new override. A space may stand for the T.
                       type: string
                       maxLength: 64
                       x-kubernetes-validations:
