@@ -299,12 +299,17 @@ class ScheduledMachineSpec(ApiModel):
         list[Annotated[str, Field(min_length=1, max_length=256)]], Field(max_length=100), undefaulted()
     ] = Field(default=[])
     """Names of the owner's programs, such as java. When one runs on the host outside of a Pod, the machine is removed
-    without grace period and stays down. Needs the agent. Without access to workload clusters, no machine is created."""
+    without grace period and stays down. Needs the agent. Without access to workload clusters, no machine is created. A
+    name matches the program as it was started, or its main thread; case matters, and only the last part of a path
+    counts. So also list the names of links and copies, and a title that the program gives itself. A script matches if
+    it is run directly, or by Python, Node.js, Ruby, Perl, PHP, a shell or java -jar."""
     kill_if_arguments: Annotated[
         list[Annotated[str, Field(min_length=1, max_length=256, pattern="[^ ]")]], Field(max_length=100), undefaulted()
     ] = Field(default=[])
     """Texts in the command line of the owner's programs, such as trader.py or a Java main class. They act as
-    killIfCommands does, for any process whose command line contains one."""
+    killIfCommands does, for any process whose command line contains one. Use it for a script of another interpreter, or
+    behind -c, -e, -r or an option with a separate value, as in python3 -W ignore trader.py. Wildcards and quotes are
+    taken literally, and a short text may match the kubelet."""
     emergency_reclaim: EmergencyReclaimSpec | None = None
     """What follows an emergency reclaim."""
     kubeconfig_secret_ref: SecretKeyReference | None = None

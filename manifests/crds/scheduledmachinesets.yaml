@@ -567,7 +567,11 @@ spec:
                       killIfCommands:
                         description: Names of the owner's programs, such as java. When one runs on the host outside
                           of a Pod, the machine is removed without grace period and stays down. Needs the agent.
-                          Without access to workload clusters, no machine is created.
+                          Without access to workload clusters, no machine is created. A name matches the program
+                          as it was started, or its main thread; case matters, and only the last part of a path
+                          counts. So also list the names of links and copies, and a title that the program gives
+                          itself. A script matches if it is run directly, or by Python, Node.js, Ruby, Perl, PHP,
+                          a shell or java -jar.
                         type: array
                         items:
                           type: string
@@ -577,7 +581,9 @@ spec:
                       killIfArguments:
                         description: Texts in the command line of the owner's programs, such as trader.py or a Java
                           main class. They act as killIfCommands does, for any process whose command line contains
-                          one.
+                          one. Use it for a script of another interpreter, or behind -c, -e, -r or an option with
+                          a separate value, as in python3 -W ignore trader.py. Wildcards and quotes are taken literally,
+                          and a short text may match the kubelet.
                         type: array
                         items:
                           type: string

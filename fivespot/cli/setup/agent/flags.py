@@ -47,6 +47,10 @@ def agent(**options: Unpack[_Options]) -> None:
 
     It runs as a DaemonSet in the workload cluster. The manager passes it a ScheduledMachine's killIfCommands and
     killIfArguments in the ConfigMap 5spot-system/reclaim-agent-NODE. Processes in Pods do not count.
+
+    To configure it by hand, label each new Node 5spot.finos.org/reclaim-agent=enabled, and write the key reclaim.toml
+    of that ConfigMap, with the lists match_commands and match_argv_substrings, and poll_interval_ms (default 1000). Bad
+    settings are logged, and the last good ones stay. Such a machine has no condition ReclaimArmed.
     """
     require_unix("agent")
     from .command import agent as run

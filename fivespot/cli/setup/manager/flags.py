@@ -76,7 +76,13 @@ def _log_format() -> Literal["json", "text"]:
     "These run only where they are named: scheduledcapacity, scheduledmachineset, and by itself messages.",
 )
 @provider_option(help="A provider of your own, such as my_package:WEEKS; may be given several times.")
-@_list("--namespaces", "NAME", flag_values.namespaces, help="Namespaces to watch; default all.")
+@_list(
+    "--namespaces",
+    "NAME",
+    flag_values.namespaces,
+    help="Namespaces to watch; default all. The manager does not start unless it can read each of them. If one "
+    "becomes unreadable later, it goes on in the others and /readyz fails.",
+)
 @_list(
     "--calendar-namespaces",
     "NAME",
@@ -131,7 +137,8 @@ def _log_format() -> Literal["json", "text"]:
 @_limit(
     "--max-activations-per-hour",
     "per_machine",
-    help="Limit on machines created for one ScheduledMachine within an hour; default none.",
+    help="Limit on machines created for one ScheduledMachine within an hour, even if that is deleted and created "
+    "again; default none. A new leader counts only the last one.",
 )
 @_limit(
     "--max-namespace-activations-per-hour",
@@ -198,7 +205,10 @@ def _log_format() -> Literal["json", "text"]:
 @click.option("--metrics-port", **_setting("port", settings.METRICS_PORT), help="0 chooses a free port.")
 @click.option("--health-port", **_setting("port", settings.HEALTH_PORT), help="0 chooses a free port.")
 @click.option(
-    "--debug", is_flag=True, help="Serve /debug on the health port, to loopback peers; a dry run does so always."
+    "--debug",
+    is_flag=True,
+    help="Serve /debug on the health port, to loopback peers; a dry run does so always. Leave it off in a service "
+    "mesh, whose sidecar makes every peer a loopback peer.",
 )
 @click.option(
     "--metrics-secure",
@@ -210,7 +220,8 @@ def _log_format() -> Literal["json", "text"]:
     default="",
     metavar="DIR",
     show_default=False,
-    help="Directory with tls.crt and tls.key for that; default a self-signed certificate.",
+    help="Directory with tls.crt and tls.key for that, reloaded when they change; default a self-signed certificate, "
+    "which needs the package's extra tls.",
 )
 @click.option("--ui", is_flag=True, help="Serve the web UI over TLS; viewers sign in with their own token.")
 @click.option(
@@ -274,7 +285,8 @@ def _log_format() -> Literal["json", "text"]:
     **_setting("name", settings.LEASE_NAME),
     metavar="NAME",
     show_default=False,
-    help="Default derived from --controllers.",
+    help="Default 5spot-leader with the machine controller, else 5spot-KINDS-leader. The Role has to name it. The "
+    "manager exits if its holder runs entirely different controllers.",
 )
 @click.option(
     "--lease-namespace", **_setting("name", settings.LEASE_NAMESPACE), metavar="NAME", help="Namespace of the Lease."
@@ -316,7 +328,8 @@ def _log_format() -> Literal["json", "text"]:
     **_setting("loop", settings.EVENT_LOOP),
     metavar="[asyncio|uvloop|auto]",
     help="asyncio handles bursts of requests in batches; uvloop does not, and needs the package of that name; "
-    "auto uses uvloop where it is installed.",
+    "auto uses uvloop where it is installed. With uvloop, a leader that is frozen just before a write can still send "
+    "it after losing the Lease.",
 )
 @click.option(
     "--capi-machine-api-version",
@@ -329,7 +342,10 @@ def _log_format() -> Literal["json", "text"]:
 def manager(**given: Any) -> None:
     """Run controllers against a cluster.
 
-    Stops on SIGTERM or SIGINT within 30 seconds; a second signal ends the process at once.
+    Stops on SIGTERM or SIGINT within 30 seconds; a second signal ends the process at once. A flag takes precedence over
+    its variable. POD_NAME, or else the host name, names the process in the Lease and in events.
+
+    Exit codes: 0 after a signal, 1 after a failure, 2 a wrong flag, file, credential or port.
     """
     require_unix("manager")
     from fivespot.manager.options import ManagerOptions
