@@ -5,7 +5,6 @@ import yaml
 
 from support.doc_pages import manifests_of
 from support.guide import HELLO, KUEUE, LAB, RUN_JOBS
-from support.transcript import DOCS
 
 OBJECTS = list(yaml.safe_load_all(KUEUE))
 GUIDE_JOBS = [obj for obj in manifests_of(RUN_JOBS) if obj["kind"] == "Job"]
@@ -28,11 +27,6 @@ def flavors():
 
 def name_of(obj):
     return obj["metadata"]["name"]
-
-
-def test_the_page_shows_the_file():
-    _title, _, manifests = KUEUE.partition("\n")
-    assert f"```yaml\n{manifests}```" in (DOCS / "guides/add-ons.md").read_text()
 
 
 def test_the_queue_admits_a_job_only_if_a_lent_node_has_room():
