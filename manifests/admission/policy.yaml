@@ -10,8 +10,8 @@
 # object.spec. The set's controller needs no right on Machines: its author was checked, and `create` on
 # members.sets.5spot.finos.org, which no server serves, stands in for the three checks.
 #
-# To allow kinds of another group: add it to the lists below and to those of controller-policy.yaml, and grant get, list,
-# watch, create and delete on them by a ClusterRole labelled 5spot.finos.org/aggregate-to-controller: "true".
+# To allow kinds of another group: add it to the lists below and to those of controller-policy.yaml, and grant get,
+# list, watch, create and delete on them by a ClusterRole labelled 5spot.finos.org/aggregate-to-controller: "true".
 #
 # To allow a label or annotation key that is denied because it gives power over nodes, deletions or a ClusterTopology: add
 # it to the variable permittedKeys, as the whole key or as a prefix that ends with "/".

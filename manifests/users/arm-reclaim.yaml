@@ -1,4 +1,5 @@
-# Lets the user cluster-api configure the agent. Apply it to the workload cluster; see docs/operate/workload-clusters.md.
+# Lets the user cluster-api configure the agent. Apply it to the workload cluster; see
+# docs/operate/workload-clusters.md.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: Role
 metadata: {name: 5spot-arm-reclaim, namespace: 5spot-system}
