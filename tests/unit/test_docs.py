@@ -292,8 +292,6 @@ def test_troubleshooting_quotes_the_causes_of_a_failed_join_as_the_code_has_them
     assert [message for message in messages if message not in source] == []
 
 
-
-
 # Commands --------------------------------------------------------------------------------------------------------
 
 
