@@ -6,7 +6,7 @@ import re
 from collections.abc import Iterator, Sequence
 from contextlib import suppress
 from itertools import pairwise
-from typing import NamedTuple
+from typing import Any, NamedTuple
 
 import yaml
 
@@ -42,13 +42,15 @@ def replace_hosts(text: str, file: str, source: Json, entries: Sequence[Entry]) 
         documents = load_documents(text, file)
         index = documents.index(source)
         [spec] = [value for key, value in list(compose_documents(text))[index].value if key.value == "spec"]
-        key, listed = next((pair for pair in spec.value if pair[0].value == "hosts"), (None, None))
+        found = [pair for pair in spec.value if pair[0].value == "hosts"]
         indent = " " * spec.value[0][0].start_mark.column
-        if isinstance(listed, yaml.SequenceNode) and not listed.flow_style:
-            text = _with_block_replaced(text, newline, key, listed, source["spec"]["hosts"], entries)
-        elif key is not None:
-            lines = _new_lines(entries, indent, newline)
-            text = f"{text[: key.start_mark.index]}hosts:{lines}{text[node_end(listed) :]}"
+        if found:
+            [(key, listed)] = found
+            if isinstance(listed, yaml.SequenceNode) and not listed.flow_style:
+                text = _with_block_replaced(text, newline, key, listed, source["spec"]["hosts"], entries)
+            else:
+                lines = _new_lines(entries, indent, newline)
+                text = f"{text[: key.start_mark.index]}hosts:{lines}{text[node_end(listed) :]}"
         else:
             end = _line_end(text, spec, newline)
             text = f"{text[:end]}{newline}{indent}hosts:{_new_lines(entries, indent, newline)}{text[end:]}"
@@ -112,7 +114,8 @@ def _rewritten(item: _Item, dash: str, host: Json) -> list[str]:
 
 def _comments(text: str) -> Iterator[str]:
     """Yield each comment with the spaces before it. Whatever lies between two tokens is no part of a value."""
-    for before, after in pairwise(yaml.scan(text) if "#" in text else ()):
+    tokens: list[Any] = list(yaml.scan(text)) if "#" in text else []
+    for before, after in pairwise(tokens):
         yield from re.findall(r"[ \t]*#.*", text[before.end_mark.index : after.start_mark.index])
 
 
