@@ -1,4 +1,4 @@
-"""Draw the charts of the performance page from the rows of the benchmark."""
+"""Draw the charts of benchmarks/README.md from the rows of the benchmark."""
 
 from __future__ import annotations
 

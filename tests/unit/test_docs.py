@@ -23,7 +23,7 @@ from support import doc_commands
 from support.verdicts import prepared
 
 ROOT = Path(__file__).parents[2]
-PAGES = sorted([*ROOT.glob("*.md"), *(ROOT / "docs").rglob("*.md")])
+PAGES = sorted([*ROOT.glob("*.md"), *(ROOT / "docs").rglob("*.md"), ROOT / "benchmarks" / "README.md"])
 SCHEDULES = {
     ROOT / "docs" / "schedules" / "timebasedspotschedule.md": "TimeBasedSpotSchedule",
     ROOT / "docs" / "schedules" / "capitalmarketsschedule.md": "CapitalMarketsSchedule",
