@@ -1,4 +1,4 @@
-# Two guarded servers for the demo. Step 7 of docs/guides/tutorial.md applies this file.
+# Two guarded servers for the demo. Apply it after docs/guides/tutorial.md, whose schedule it follows.
 apiVersion: 5spot.finos.org/v1alpha1
 kind: ScheduledMachineSet
 metadata: {name: gpu}

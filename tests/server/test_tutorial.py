@@ -17,10 +17,22 @@ import pytest
 from controlplane import build, kubernetes_version
 from fivespot.cli.setup.demo.tour import STOPS
 from support import eventually
-from support.doc_pages import blocks_run_by
 from support.transcript import DOCS, replay, shell, shell_environment
 
 pytestmark = pytest.mark.server
+
+LEND_A_SET = """
+kubectl apply -f examples/gpu.yaml
+kubectl wait sms/gpu --for=condition=Ready
+kubectl fivespot timeline sms/gpu
+kubectl fivespot reclaim gpu-1 --from "thu 18:00" --for 14h
+"""
+LEND_THE_TRADING_FLOOR = """
+kubectl apply -f manifests/examples/trading-floor.yaml
+kubectl wait sms/racks --for=condition=Ready
+kubectl fivespot reclaim rack-1 --from "thu 18:00" --for 14h
+kubectl fivespot report --by owner --month all
+"""
 
 
 @pytest.fixture
@@ -41,6 +53,8 @@ def test_the_tutorial_works_from_top_to_bottom(demo: str, tmp_path: Path) -> Non
     user = shell_environment(tmp_path, kubectl, tmp_path / "demo.kubeconfig")
     (tmp_path / "examples").symlink_to(DOCS.parent / "examples")
     replay("guides/tutorial.md", user)
+    done = shell(LEND_A_SET, user)
+    assert done.returncode == 0, done.stdout
 
 
 @pytest.fixture
@@ -75,10 +89,9 @@ def test_the_second_terminal_works_during_the_story_and_after_it(screen: bytearr
     second_terminal = {"PATH": f"{kubectl.parent}{os.pathsep}{os.defpath}", "HOME": str(tmp_path), "LANG": "C.UTF-8"}
     pasted = eventually(lambda: re.findall(rb"second terminal: (\. \S+/env)", bytes(screen))[0], 120).decode()
     (tmp_path / "manifests").symlink_to(DOCS.parent / "manifests")
-    [block] = blocks_run_by(DOCS / "guides/tutorial.md", "tests/server/test_tutorial.py")
 
     def try_the_trading_floor() -> None:
-        done = shell("\n".join([pasted, *(step.script for step in block.steps)]), second_terminal)
+        done = shell(pasted + LEND_THE_TRADING_FLOOR, second_terminal)
         assert done.returncode == 0, done.stdout
         hours = re.findall(r"^(?!equities@)\S+ +(\d+\.\d) ", done.stdout, re.MULTILINE)
         # Every row of the demo's lab has at least the five nights of the past week, of nearly twelve hours each.
