@@ -13,7 +13,7 @@ class CurrentPeriod(ApiModel):
     ready: Timestamp | None = None
     """Time at which it was first ready."""
     unwanted: Timestamp | None = None
-    """Time from which it has not been wanted."""
+    """Time from which it has not been desired."""
     late_start: bool | None = None
     """Whether it was not ready in time."""
     late_handback: bool | None = None
@@ -29,9 +29,9 @@ class CurrentPeriod(ApiModel):
     inherits_removal: bool | None = None
     """Whether the machine of the period before is still being removed. That period has counted the hand-back."""
     leftover: bool | None = None
-    """Whether it began with a machine that was not wanted, and so is no activation."""
+    """Whether it began with a machine that was not desired, and so is no activation."""
     interrupted: bool | None = None
-    """Whether it was ready, and then lost its node or its replicas while it was wanted."""
+    """Whether it was ready, and then lost its node or its replicas while it was desired."""
     stalled: bool | None = None
     """Whether its removal has been stalled."""
     ready_seconds: int | None = None
@@ -41,7 +41,7 @@ class CurrentPeriod(ApiModel):
     deadline: Timestamp | None = None
     """Time by which its hand-back has to end, once that has begun."""
     withheld: bool | None = None
-    """Whether the owner kept the server from joining when it was last wanted."""
+    """Whether the owner kept the server from joining when it was last desired."""
 
 
 class HistoryDetail(ApiModel):
@@ -50,7 +50,7 @@ class HistoryDetail(ApiModel):
     since: Timestamp | None = None
     """Time from which periods is complete."""
     periods: str | None = None
-    """Periods with a fault or near a month boundary, one a line: the time wanted in Unix seconds; the seconds from
+    """Periods with a fault or near a month boundary, one a line: the start in Unix seconds; the seconds from
     then until ready, until no longer ready, and until back (if late: due), or a dash for never; s for a late start;
     h and the seconds late, if known, for a late hand-back."""
     months: str | None = None
@@ -59,13 +59,13 @@ class HistoryDetail(ApiModel):
     period_marks: str | None = None
     """Further outcomes of periods, one a line: the first two words of the period's line, and the letters m for a missed
     start, i for an interrupted stay, b for one that was also too brief, u for a return that was not seen, n for one
-    that was not confirmed, and q beside n if the host was silent."""
+    that was not confirmed, and q beside n if the host was unreachable."""
     month_marks: str | None = None
     """Up to 13 months in UTC, one a line: the month, each letter of periodMarks with its count, and s and t with the
     seconds of the second longest start and teardown."""
     endings: str | None = None
-    """The latest hand-backs, one a line: the time wanted in Unix seconds; the seconds from then until ready, until no
-    longer ready, until the deadline and until the server was seen back, or a dash; r if its guard sent a receipt."""
+    """The latest hand-backs, one a line: the start in Unix seconds; the seconds from then until ready, until no
+    longer ready, until the deadline and until the server was seen back, or a dash; r if its guard confirmed that."""
 
 
 class HistoryWindows(ApiModel):
@@ -99,7 +99,7 @@ class StatusHistory(ApiModel):
     current: CurrentPeriod | None = None
     """The period that has not ended yet."""
     periods: str | None = None
-    """Up to 14 past periods, one a line: the time wanted; the seconds from then until ready, unwanted and gone, or a
+    """Up to 14 past periods, one a line: the start; the seconds from then until ready, no longer desired and gone, or a
     dash for never; late-start and late-handback where they apply."""
     months: str | None = None
     """Up to 13 months in UTC, one a line: the month, seconds ready, activations, late starts, hand-backs, late

@@ -129,7 +129,7 @@ class Capacity(ApiModel):
     inactive_range: Range | None = None
     """The autoscaler's range at all other times."""
     peaks: Annotated[list[Peak], Field(max_length=MAX_PEAKS)] | None = None
-    """With scaleTargetRef: greater sizes. While the active capacity is wanted, the greatest of it and the active peaks
+    """With scaleTargetRef: greater sizes. While the active capacity is desired, the greatest of it and the active peaks
     counts; of ranges, the greatest min and the greatest max."""
 
 
@@ -139,7 +139,7 @@ class CapacityOverride(OverrideEntry):
     EXAMPLE: ClassVar[str] = '{name: release-night, active: true, until: "2027-01-31T23:00:00Z"}'
 
     active: bool
-    """Whether the active capacity is wanted while it holds."""
+    """Whether the active capacity is desired while it holds."""
     until: Instant
     """End, such as 2027-01-31T23:00:00Z."""
 
@@ -197,7 +197,7 @@ class ScheduledCapacitySpec(ApiModel):
     enabled: bool = True
     """False sets the inactive capacity, whatever the schedule says."""
     kill_switch: bool = False
-    """True sets the inactive capacity, also during an administrator's stop. The target still drains as it always does.
+    """True sets the inactive capacity, also during the global pause. The target still drains as it always does.
     """
     scale_target_ref: Annotated[ScaleTargetReference, _IMMUTABLE] | None = None
     """An existing object to scale, as in a HorizontalPodAutoscaler. It stays as it is when the ScheduledCapacity is
@@ -231,7 +231,7 @@ class ReplicaHistory(ApiModel):
     """Up to 13 months in UTC, one a line: the month, and the seconds of all replicas together."""
     saving: int | None = None
     """The replicas that have been saved since then: those of the active capacity that do not exist, while it is not
-    wanted."""
+    desired."""
     saved: str | None = None
     """As months, for the replicas that were saved."""
 
@@ -244,7 +244,7 @@ class CapacityHistory(StatusHistory):
 
 
 class SizeStatus(ApiModel):
-    """A size that is wanted, and its cause."""
+    """A size that is desired, and its cause."""
 
     min: int | None = None
     """The least number of replicas."""
@@ -274,11 +274,11 @@ class ScheduledCapacityStatus(ApiModel):
     message: str | None = None
     """The phase in a sentence."""
     conditions: Conditions | None = None
-    """Ready: in the desired state. TargetResolved: the target can be used. CapacityWritten: it has the wanted number.
+    """Ready: in the desired state. TargetResolved: the target can be used. CapacityWritten: it has the desired number.
     HandbackComplete: nothing above the inactive capacity is in use. SizeKept: replicas can be removed from the manifest
     of the target's other writer. PeaksResolved: each peak follows its schedule."""
     size: SizeStatus | None = None
-    """The size that is wanted now. Absent until the schedule has given a verdict."""
+    """The size that is desired now. Absent until the schedule has given a verdict."""
     next_size: NextSizeStatus | None = None
     """The next change of the size. Absent if none is announced, or the target would not follow it."""
     ready: bool | None = None
@@ -299,7 +299,7 @@ class ScheduledCapacityStatus(ApiModel):
     ready_replicas: int | None = None
     """With scaleTargetRef: the target's status.readyReplicas. Of a MachinePool, only those with a Node count."""
     start_requested_time: Timestamp | None = None
-    """Time from which the active capacity has been wanted and not ready."""
+    """Time from which the active capacity has been desired and not ready."""
     announced_close: Timestamp | None = None
     """The close that the schedule has announced for the present lending. If the controller acts on it late,
     handback.timeout still counts from this time."""

@@ -118,7 +118,7 @@ class MachineTemplate(ApiModel):
 
     labels: Labels | None = None
     """Labels of the Machine. Cluster API copies those under node-role.kubernetes.io/ and node.cluster.x-k8s.io/ to
-    the Node."""
+    the Node. If you use cluster.x-k8s.io/watch-filter, set it on all three templates."""
     annotations: Annotations | None = None
     """Annotations of the Machine."""
     version: Annotated[str, Field(min_length=1, max_length=256)] | None = None
@@ -199,7 +199,9 @@ class HandbackSpec(ApiModel):
     """Longest time from the close of the schedule until the machine is gone, such as 15m; 0s means gone at the close.
     If the schedule announces its close, the drain begins early enough; otherwise grace and drain are shortened."""
     reserve: Duration = "2m"
-    """Part of the time that is kept for the provider to tear the machine down, after the drain."""
+    """Part of the time that is kept for the provider to tear the machine down, after the drain. Allow 30 seconds
+    plus the teardown, because Cluster API looks at a drain only every 20 seconds. With the guard, add a minute for its
+    confirmation, and allow at least two minutes in all."""
     min_drain: Duration = "1m"
     """The drain is not shortened below this, even if the deadline is missed."""
     on_schedule_failure: Literal["Keep", "HandBack"] | None = None
@@ -213,7 +215,8 @@ class HandbackSpec(ApiModel):
     enforce_on_host: bool | None = None
     """True sends a guard to the host with the bootstrap data, from the next join on. It stops the kubelet and the
     cluster's containers after the drain, or 30 seconds before the deadline even if everything else is down, and
-    confirms that. Needs a K0sWorkerConfig or KubeadmConfig, and systemd and curl."""
+    confirms that. Needs a K0sWorkerConfig or KubeadmConfig, systemd and curl, and a RemoteMachine must not have a
+    provisionJob."""
 
 
 class EmergencyReclaimSpec(ApiModel):
@@ -253,7 +256,8 @@ class ScheduledMachineSpec(ApiModel):
     """The desired machine and the schedule that it follows."""
 
     schedule: ScheduleReference
-    """The schedule that decides when the machine exists. While it cannot be read, nothing changes."""
+    """The schedule that decides when the machine exists, in the same namespace. While it cannot be read, nothing
+    changes."""
     enabled: bool = True
     """False removes the machine, after grace period and drain, whatever the schedule says."""
     cluster_name: Annotated[
@@ -264,7 +268,7 @@ class ScheduledMachineSpec(ApiModel):
             "clusterName is immutable: machines of the old cluster would be orphaned; create a new ScheduledMachine",
         ),
     ]
-    """Name of the Cluster API Cluster that the machine joins. It cannot be changed."""
+    """Name of the Cluster API Cluster that the machine joins, in the same namespace. It cannot be changed."""
     bootstrap_spec: EmbeddedObject
     """The bootstrap object to create, such as a K0sWorkerConfig."""
     infrastructure_spec: EmbeddedObject
@@ -280,7 +284,7 @@ class ScheduledMachineSpec(ApiModel):
     priority: Annotated[int, Field(ge=0, le=255)] = 50
     """Order among the machines of a namespace that change at the same time; higher values go first."""
     graceful_shutdown_timeout: Duration = "5m"
-    """Time for which a machine is kept after it is no longer wanted, before it is drained: a duration such as 90m or
+    """Time for which a machine is kept after it is no longer desired, before it is drained: a duration such as 90m or
     1h30m, at most 24h; 0s is valid."""
     node_drain_timeout: Duration = "5m"
     """Limit on the time for draining: a duration such as 90m or 1h30m, at most 24h; 0s means that the node is not
@@ -288,7 +292,7 @@ class ScheduledMachineSpec(ApiModel):
     handback: HandbackSpec | None = None
     """A deadline for giving the machine back. Without one it goes after the close, the grace period and the drain."""
     ready_timeout: ReadyTimeout | None = None
-    """Time within which a machine that is wanted must be ready, or it is reported as Late: a duration such as 20m. The
+    """Time within which a machine that is desired must be ready, or it is reported as Late: a duration such as 20m. The
     default is the manager's --ready-timeout, 30m unless it is set."""
     kill_switch: bool = False
     """True removes the machine at once, without grace period and drain."""

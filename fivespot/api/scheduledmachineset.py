@@ -86,17 +86,19 @@ class Host(ApiModel):
     owners: Owners | None = None
     """Replaces the template's owners."""
     schedule: HostSchedule | None = None
-    """Replaces the template's schedule."""
+    """Replaces the template's schedule, as for an owner who needs the server earlier or never lends on Thursdays."""
     # No rules on the keys: for 2,000 entries they would exceed the API server's budget.
     labels: (
         Annotated[dict[str, Annotated[str, Field(max_length=63, pattern=LABEL_VALUE_PATTERN)]], Field(max_length=64)]
         | None
     ) = None
-    """Labels of the ScheduledMachine, over those of the template. Keys with a reserved prefix are ignored."""
+    """Labels of the ScheduledMachine, over those of the template. Keys with a reserved prefix are ignored. Commands
+    select by these labels, and they do not reach the Node."""
     priority: Annotated[int, Field(ge=0, le=255)] | None = None
     """Replaces the template's priority; higher values start first."""
     bootstrap: Annotated[dict[str, Any], preserve_unknown_fields()] | None = None
-    """Merged over the template's bootstrapSpec.spec: objects are merged, lists replaced, and null removes a field."""
+    """Merged over the template's bootstrapSpec.spec: objects are merged, lists replaced, and null removes a field.
+    A null arrives only with kubectl apply --server-side."""
     infrastructure: Annotated[dict[str, Any], preserve_unknown_fields()] | None = None
     """Merged over the template's infrastructureSpec.spec in the same way."""
 
@@ -125,7 +127,8 @@ class ScheduledMachineSetSpec(ApiModel):
     max_starting: Annotated[int, Field(ge=1, le=MAX_HOSTS)] | None = None
     """The most hosts that may be between the creation of their Machine and a ready node; by default all."""
     adopt: bool = False
-    """True takes over an existing ScheduledMachine with a host's name. Its Machine is not touched."""
+    """True takes over an existing ScheduledMachine with a host's name. Its Machine is not touched. Keep your GitOps
+    tool from pruning that object."""
     when_removed: Literal["Delete", "Keep"] = "Delete"
     """What becomes of a ScheduledMachine when its host is taken off the list or the set is deleted. Keep lets it go on
     by itself."""
@@ -151,7 +154,7 @@ class HostTotals(ApiModel):
     """Up to 13 months, in the format of a ScheduledMachine's status.history.months, followed by the
     numbers of status.history.detail.months, the seconds that were enough for a start and for a teardown, and the
     numbers of pending starts, missed starts, interrupted stays, and returns that were not seen, not confirmed, and
-    silent."""
+    unreachable."""
     name: str | None = None
     """Name of the ScheduledMachine, if they are of one."""
 
@@ -169,7 +172,7 @@ class ScheduledMachineSetStatus(ApiModel):
     """The hosts in numbers, and those that need attention."""
 
     phase: str | None = None
-    """Active while a host is wanted, else Inactive; ShuttingDown during deletion; Error while it is stalled."""
+    """Active while a host is desired, else Inactive; ShuttingDown during deletion; Error while it is stalled."""
     message: str | None = None
     """The numbers in a sentence."""
     conditions: Conditions | None = None
@@ -183,9 +186,9 @@ class ScheduledMachineSetStatus(ApiModel):
     wanted: int | None = None
     """Hosts whose machine should exist now."""
     ready: int | None = None
-    """Wanted hosts whose node is ready."""
+    """Desired hosts whose node is ready."""
     waiting: int | None = None
-    """Wanted hosts that maxStarting holds back."""
+    """Desired hosts that maxStarting holds back."""
     blocked: int | None = None
     """Hosts whose server another ScheduledMachine still has, or has taken back."""
     late: int | None = None

@@ -2,7 +2,7 @@
 
 A *control* is anything with a say in that, and :data:`ORDER` lists them, strongest first. A :class:`Cause` asks for the
 Machine or for its removal. Examples are the schedule, the kill switch, and a reclaim, which takes the server back for a
-time. A :class:`Freeze` suspends creation and deletion: the administrator's stop, Cluster API's pause, or a user's hold.
+time. A :class:`Freeze` suspends creation and deletion: the global pause, Cluster API's pause, or a user's hold.
 
 The first cause that applies decides. Nothing is created or deleted while a freeze above that cause applies. A removal
 gets the shortest grace and drain of all causes that apply, and a deadline cuts both short. Each freeze also says what
@@ -58,7 +58,7 @@ class Drain(IntEnum):
 
 
 class StopTimeEffect(Enum):
-    """What a hold, a pause or the administrator's stop does to the time at which a guarded host frees itself."""
+    """What a hold, a pause or the global pause does to the time at which a guarded host frees itself."""
 
     CANCELLED = auto()
     POSTPONED = auto()
@@ -137,7 +137,7 @@ class Freeze:
 
 
 STOP: Final = Freeze(
-    name="the administrator's stop",
+    name="the global pause",
     applies=lambda now: now.stopped,
     ends="The annotation on the Lease is removed.",
     stop_time_effect=StopTimeEffect.CANCELLED,

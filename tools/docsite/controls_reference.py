@@ -42,8 +42,8 @@ def _row(row: Cause | Freeze) -> tuple[str, ...]:
             _STOP_TIME_EFFECTS[row.stop_time_effect],
         )
     if not row.want.down:
-        return name, "is wanted", "", f"`{row.want}`", row.ends, "at its stop time"
-    effect = "is not wanted, nor is any other for the same server" if row.blocks_server else "is not wanted"
+        return name, "is desired", "", f"`{row.want}`", row.ends, "at its stop time"
+    effect = "is not desired, nor is any other for the same server" if row.blocks_server else "is not desired"
     host = "at once" if row.drain is Drain.NONE else "after the drain, or at its stop time"
     return (
         name,

@@ -3,7 +3,7 @@
 conditions:
   Ready: A machine is in the desired state, up or down. A schedule gives a verdict.
   MachineReady: The Machine exists and its node is ready.
-  Scheduled: A machine is wanted. The reason says who decided.
+  Scheduled: A machine is desired. The reason says who decided.
   SpotScheduleResolved: The schedule gives a verdict.
   UpToDate: The Machine was created from the current spec.
   Launchable: The next opening would create the machine as specified.
@@ -12,11 +12,11 @@ conditions:
   StartMissed: A window has ended in which the machine never became ready, or was ready for under a tenth of the time. The message keeps the cause until it joins or its spec is changed.
   Reconciling: A change is in progress.
   Stalled: Nothing will change until a person acts.
-  Paused: A pause, a hold or an administrator's stop keeps the machine as it is.
+  Paused: A pause, a hold or the global pause keeps the machine as it is.
   UnsupportedFields: The spec has fields that need access to the workload cluster, which is off in its namespace.
   ReclaimArmed: The agent on the Node scans for `spec.killIfCommands` and `spec.killIfArguments`. Absent without a Node, and during an emergency.
   ChildClusterReachable: The manager can read the Nodes of the workload cluster. Comes with a Warning event when it cannot.
-  NodeReturned: The last machine's Node is Ready although its Machine is gone. Absent otherwise. A machine that is not wanted is then `Late`.
+  NodeReturned: The last machine's Node is Ready although its Machine is gone. Absent otherwise. A machine that is not desired is then `Late`.
   NodeTainted: The running Node has `spec.nodeTaints`.
   KataConfigured: The source of `spec.kata` is copied, and new machines get it.
   CloseCertain: The schedule gives no verdict, but is inactive at `nextTransitionTime` in any case. Machines with a deadline go for that close.
@@ -29,7 +29,7 @@ conditions:
   MemberWarnings: A composite has a change freeze under `not`, so its machines run only during the freeze. Or it has a market under `not`, and an override lets its machines run during trading, or no calendar of that market is in force. Comes with a Warning event.
   InheritedWarnings: A member, base or source of the schedule has a warning, at any depth. Comes with a Warning event.
   TargetResolved: The capacity's target exists, or can be created, and may be written.
-  CapacityWritten: The target has the wanted number.
+  CapacityWritten: The target has the desired number.
   HandbackComplete: Nothing above the inactive capacity is in use.
   HostGovernanceConflict: A ScheduledMachine has the Node that `spec.nodeName` names.
   PeaksResolved: The schedule of each of `spec.capacity.peaks` gives a verdict, and changes as announced.
@@ -55,13 +55,13 @@ reasons:
   TargetNotWritable: The API server refuses to read or write the target, or it has no scale subresource.
   TargetUnreachable: Requests for the target have been failing for 30 seconds.
   WaitingForDrain: The number is lowered, and more than that is still in use.
-  Written: The target has the wanted number.
+  Written: The target has the desired number.
 
   # ScheduledMachine
   ActivationRateLimited: The creation waits for an administrator's limit on activations per hour.
   AdmissionPolicyMissing: Nothing is created until the admission policies are in force.
   AwaitingSchedule: The schedule has not been read yet.
-  ClusterDeleting: The machine is not wanted, because its Cluster is being deleted.
+  ClusterDeleting: The machine is not desired, because its Cluster is being deleted.
   ClusterNotReady: The conditions of the Cluster show that a server would not join it, or would not be drained.
   ClusterNotFound: The namespace has no Cluster named `spec.clusterName`.
   DeletingLeftovers: The Machine is gone; its bootstrap or infrastructure object is being deleted.
@@ -71,7 +71,7 @@ reasons:
   DryRunPassed: The API server accepts all three objects.
   DryRunRefused: The API server refuses one of the three objects.
   FinalizerCleanupTimeout: The deletion of the ScheduledMachine has outlasted its time limit.
-  GracePeriodActive: The machine is no longer wanted, and is kept until `status.nextCleanup`.
+  GracePeriodActive: The machine is no longer desired, and is kept until `status.nextCleanup`.
   Guarded: The Machine was created with the guard, which has not reported the server free yet.
   NoCleanUp: Nothing would reset the RemoteMachine's server after a lending, so no machine is created.
   NoWorkloadAccess: The object has no access to its workload cluster, so no machine is created while its spec has `killIfCommands` or `killIfArguments`.
@@ -83,16 +83,16 @@ reasons:
   MissedOnce: The machine did not join, or stay up, in its last window.
   MissedTwice: The machine did not join, or stay up, in its last two windows.
   MissedRepeatedly: The machine did not join, or stay up, in three or more windows in a row.
-  NoReceipt: The Machine went without a receipt from its guard.
+  NoReceipt: The Machine went without a confirmation from its guard.
   NotCleanedUp: The Cluster lost its infrastructure before the server was back, as in a foreground deletion, so k0smotron did not clean it up.
   NodeNotReady: The node was not Ready before its infrastructure was deleted, so the clean-up may have missed the server.
   ReceiptReceived: The guard has stopped the kubelet and the cluster's containers. The message says when and why.
-  ReserveTooShort: The wait for the guard's receipt may leave too little of `spec.handback.reserve` for the teardown.
+  ReserveTooShort: The wait for the guard's confirmation may leave too little of `spec.handback.reserve` for the teardown.
   StoppedOnHost: The guard has stopped the jobs, because the owner ran `fivespot-host take-back` or its stop time had come.
   HandbackAtRisk: The machine is not late yet, but will miss its deadline. The message says what is in the way.
   HandbackOverdue: The machine should be gone, and is not.
   HandingBack: The schedule is about to close, and the machine goes early to keep its deadline, or is not created.
-  HeldPastClose: The machine should be gone, and a hold, a pause or an administrator's stop keeps it. A capacity is also kept by a schedule that has not reported its announced close.
+  HeldPastClose: The machine should be gone, and a hold, a pause or the global pause keeps it. A capacity is also kept by a schedule that has not reported its announced close.
   StaysAsItIs: After the end of the calendar the machine keeps a verdict that is not known yet.
   StaysDown: After the end of the calendar the machine does not start.
   StaysUp: After the end of the calendar the machine is not given back.
@@ -100,7 +100,7 @@ reasons:
   KindUnusable: Cluster API or the kind of a template is not installed, not served, or not readable.
   MachineCreated: The Machine exists, and its node is not ready.
   MachineCreationFailed: One of the three objects could not be created. The creation will be retried.
-  MachineDeleting: A machine that is wanted is being deleted, and will be replaced.
+  MachineDeleting: A machine that is desired is being deleted, and will be replaced.
   MachineDeletionFailed: An object could not be deleted. The deletion will be retried.
   MachineLost: The Machine disappeared, and will be replaced.
   MachineNotReady: The Machine is not ready, and Cluster API gives no reason.
@@ -110,7 +110,7 @@ reasons:
   NoMachine: There is no Machine.
   KubeletRunning: The host's kubelet has kept its Node Ready for 90 seconds after the clean-up.
   NodeLost: The machine's node was ready, and is not any more.
-  NotReadyInTime: The machine has been wanted for longer than `spec.readyTimeout`, and is not ready.
+  NotReadyInTime: The machine has been desired for longer than `spec.readyTimeout`, and is not ready.
   AgentSilent: No agent has confirmed the list for five minutes. Comes with a Warning event.
   NodeNotFound: The Machine is ready, but its Node is not in the cluster that the kubeconfig leads to. Comes with a Warning event.
   AgentStopped: The agent has reported no scan for 100 seconds. Comes with a Warning event.
@@ -121,7 +121,7 @@ reasons:
   EmergencyReclaim: The Node has asked for an emergency reclaim, and the machine is being removed.
   EmergencyReclaimDisabledSchedule: The machine stays down after an emergency reclaim. Its spec is unchanged.
   RapidReReclaim: The third emergency reclaim of the machine in ten minutes.
-  Deleting: The machine is not wanted, because its ScheduledMachine is being deleted.
+  Deleting: The machine is not desired, because its ScheduledMachine is being deleted.
   ServerShared: The Machine of another ScheduledMachine runs on the same server.
   WaitingForRestore: The object was restored or moved a moment ago, and its Machine, or a set's member, may still arrive.
   WindowSkipped: No machine is created, because the window is shorter than its hand-back.
@@ -147,7 +147,7 @@ reasons:
   Remediating: A MachineHealthCheck asked for the machine to be replaced.
   ReplacementDelayed: The replacement of a machine waits for its back-off.
   Resolved: The schedule gives a verdict.
-  Resumed: An administrator's stop has ended. The event is on the Lease.
+  Resumed: The global pause has ended. The event is on the Lease.
   ScheduleActive: The schedule wants the machine.
   ScheduleDisabled: "`spec.enabled` is false."
   ScheduleInactive: The schedule does not want the machine.
@@ -186,7 +186,7 @@ reasons:
   HostsAdopted: Existing ScheduledMachines became members.
   HostsChanging: Hosts are starting, stopping or being written.
   HostsInTrouble: Hosts have an error, such as being late or not launchable, or cannot be written; `status.trouble` names them.
-  HostsPaused: A pause, a hold or the stop keeps hosts as they are, and no other host is changing.
+  HostsPaused: A pause, a hold or the global pause keeps hosts as they are, and no other host is changing.
   HostsReleased: Members were let go, because `whenRemoved` is `Keep`.
   HostsRemoved: Members that are off the list were disabled.
   HostsSettled: Every host is in the desired state.
@@ -223,7 +223,7 @@ reasons:
   SourceNotAllowed: The administrator does not list `spec.kata.namespace`.
   SourceNotFound: The source of `spec.kata` or its key does not exist.
   SourceUnreadable: The source of `spec.kata` cannot be read, or is not the plain text that the providers need.
-  TaintOwnershipConflict: Somebody else has set a wanted taint with another value.
+  TaintOwnershipConflict: Somebody else has set a desired taint with another value.
   Unauthorized: The workload cluster does not accept the kubeconfig's credentials.
   Unreachable: The workload cluster does not answer as an API server.
 

@@ -1,4 +1,4 @@
-"""Remedies that end a kill switch, a reclaim, a booking, a hold, a pause or the administrator's stop.
+"""Remedies that end a kill switch, a reclaim, a booking, a hold, a pause or the global pause.
 
 A reclaim takes a server back for a time, a booking is a future reclaim, and a hold pauses one ScheduledMachine.
 """
@@ -171,6 +171,6 @@ def _for_administrator_stop(evaluated: Evaluated) -> Iterator[Remedy]:
     if lease and (evaluated.plan.stopped or not evaluated.snapshot.head.deleting):
         yield Remedy(
             "EndStop",
-            "to let all machines follow their schedules again, end the administrator's stop",
+            "to let all machines follow their schedules again, end the global pause",
             f"kubectl -n {namespace} annotate lease {lease} {names.ANNOTATION_STOP}-",
         )

@@ -118,7 +118,7 @@ def reclaim(**options: Unpack[ReclaimOptions]) -> None:
     not created again before that end. With --from the drain begins early enough for the server to be back at that
     time, from which --for and --until count. The manager's limit on deletions applies to machines that -l, --all,
     a set or a schedule chooses. --end also ends an emergency reclaim.
-    It warns if a pause or the administrator's stop keeps the machine, or if the drain may outlast the reclaim.
+    It warns if a pause or the global pause keeps the machine, or if the drain may outlast the reclaim.
 
     \b
     fivespot reclaim web-1 --for 4h --reason "replacing a disk"

@@ -52,7 +52,7 @@ def as_text(found: Lendings, zone: Zone, *, all_namespaces: bool, width: int | N
     notes = list(beyond_the_record(found, zone, all_namespaces=all_namespaces))
     if not all(row.recorded for row in found.rows):
         notes.append(
-            "? marks what is not stored. Deadlines and receipts are kept only for the latest hand-backs, "
+            "? marks what is not stored. Deadlines and confirmations are kept only for the latest hand-backs, "
             "and releases up to 0.11.0 kept none."
         )
     title = f"Lendings {time_covered(found.chosen, zone)}"

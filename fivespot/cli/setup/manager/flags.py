@@ -126,7 +126,7 @@ def _log_format() -> Literal["json", "text"]:
     default="30m",
     callback=_read_by(flag_values.positive_duration),
     metavar="DURATION",
-    help="Time after which a machine that is wanted and not ready is Late, unless it has a spec.readyTimeout.",
+    help="Time after which a machine that is desired and not ready is Late, unless it has a spec.readyTimeout.",
 )
 @_limit(
     "--max-activations-per-hour",

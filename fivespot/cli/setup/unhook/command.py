@@ -53,5 +53,5 @@ async def _remove_hook(session: Session, resource: Resource, key: Key) -> bool:
     except ApiError as error:
         warn(f"Machine {key} keeps its hook: {error.message}")
         return False
-    click.echo(f"Machine {key} no longer waits for a receipt; check that its server is free")
+    click.echo(f"Machine {key} no longer waits for its guard; check that its server is free")
     return True

@@ -77,8 +77,8 @@ spec:
                 type: boolean
                 default: true
               killSwitch:
-                description: True sets the inactive capacity, also during an administrator's stop. The target still
-                  drains as it always does.
+                description: True sets the inactive capacity, also during the global pause. The target still drains
+                  as it always does.
                 type: boolean
                 default: false
               scaleTargetRef:
@@ -203,8 +203,8 @@ spec:
                     - message: min must not exceed max
                       rule: self.min <= self.max
                   peaks:
-                    description: 'With scaleTargetRef: greater sizes. While the active capacity is wanted, the greatest
-                      of it and the active peaks counts; of ranges, the greatest min and the greatest max.'
+                    description: 'With scaleTargetRef: greater sizes. While the active capacity is desired, the
+                      greatest of it and the active peaks counts; of ranges, the greatest min and the greatest max.'
                     type: array
                     items:
                       description: A greater size for the times at which another schedule is active too.
@@ -302,7 +302,7 @@ spec:
                       - message: must be a name of lower-case letters, digits, '-' and '.', such as release-night
                         rule: self.matches(r'^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$')
                     active:
-                      description: Whether the active capacity is wanted while it holds.
+                      description: Whether the active capacity is desired while it holds.
                       type: boolean
                     from:
                       description: Start, such as 2027-01-31T06:00:00Z; by default the time at which the controller
@@ -421,7 +421,7 @@ spec:
                 type: string
               conditions:
                 description: 'Ready: in the desired state. TargetResolved: the target can be used. CapacityWritten:
-                  it has the wanted number. HandbackComplete: nothing above the inactive capacity is in use. SizeKept:
+                  it has the desired number. HandbackComplete: nothing above the inactive capacity is in use. SizeKept:
                   replicas can be removed from the manifest of the target''s other writer. PeaksResolved: each peak
                   follows its schedule.'
                 type: array
@@ -463,7 +463,7 @@ spec:
                 - type
                 x-kubernetes-list-type: map
               size:
-                description: The size that is wanted now. Absent until the schedule has given a verdict.
+                description: The size that is desired now. Absent until the schedule has given a verdict.
                 type: object
                 properties:
                   min:
@@ -551,7 +551,7 @@ spec:
                   with a Node count.'
                 type: integer
               startRequestedTime:
-                description: Time from which the active capacity has been wanted and not ready.
+                description: Time from which the active capacity has been desired and not ready.
                 type: string
                 format: date-time
                 maxLength: 64
@@ -744,7 +744,7 @@ spec:
                         format: date-time
                         maxLength: 64
                       unwanted:
-                        description: Time from which it has not been wanted.
+                        description: Time from which it has not been desired.
                         type: string
                         format: date-time
                         maxLength: 64
@@ -779,10 +779,10 @@ spec:
                           has counted the hand-back.
                         type: boolean
                       leftover:
-                        description: Whether it began with a machine that was not wanted, and so is no activation.
+                        description: Whether it began with a machine that was not desired, and so is no activation.
                         type: boolean
                       interrupted:
-                        description: Whether it was ready, and then lost its node or its replicas while it was wanted.
+                        description: Whether it was ready, and then lost its node or its replicas while it was desired.
                         type: boolean
                       stalled:
                         description: Whether its removal has been stalled.
@@ -799,11 +799,11 @@ spec:
                         format: date-time
                         maxLength: 64
                       withheld:
-                        description: Whether the owner kept the server from joining when it was last wanted.
+                        description: Whether the owner kept the server from joining when it was last desired.
                         type: boolean
                   periods:
-                    description: 'Up to 14 past periods, one a line: the time wanted; the seconds from then until
-                      ready, unwanted and gone, or a dash for never; late-start and late-handback where they apply.'
+                    description: 'Up to 14 past periods, one a line: the start; the seconds from then until ready,
+                      no longer desired and gone, or a dash for never; late-start and late-handback where they apply.'
                     type: string
                   months:
                     description: 'Up to 13 months in UTC, one a line: the month, seconds ready, activations, late
@@ -820,9 +820,9 @@ spec:
                         format: date-time
                         maxLength: 64
                       periods:
-                        description: 'Periods with a fault or near a month boundary, one a line: the time wanted
-                          in Unix seconds; the seconds from then until ready, until no longer ready, and until back
-                          (if late: due), or a dash for never; s for a late start; h and the seconds late, if known,
+                        description: 'Periods with a fault or near a month boundary, one a line: the start in Unix
+                          seconds; the seconds from then until ready, until no longer ready, and until back (if
+                          late: due), or a dash for never; s for a late start; h and the seconds late, if known,
                           for a late hand-back.'
                         type: string
                       months:
@@ -833,16 +833,16 @@ spec:
                         description: 'Further outcomes of periods, one a line: the first two words of the period''s
                           line, and the letters m for a missed start, i for an interrupted stay, b for one that
                           was also too brief, u for a return that was not seen, n for one that was not confirmed,
-                          and q beside n if the host was silent.'
+                          and q beside n if the host was unreachable.'
                         type: string
                       monthMarks:
                         description: 'Up to 13 months in UTC, one a line: the month, each letter of periodMarks
                           with its count, and s and t with the seconds of the second longest start and teardown.'
                         type: string
                       endings:
-                        description: 'The latest hand-backs, one a line: the time wanted in Unix seconds; the seconds
+                        description: 'The latest hand-backs, one a line: the start in Unix seconds; the seconds
                           from then until ready, until no longer ready, until the deadline and until the server
-                          was seen back, or a dash; r if its guard sent a receipt.'
+                          was seen back, or a dash; r if its guard confirmed that.'
                         type: string
                   windows:
                     description: The time that was offered, and the time without a manager.
@@ -898,7 +898,7 @@ spec:
                         type: string
                       saving:
                         description: 'The replicas that have been saved since then: those of the active capacity
-                          that do not exist, while it is not wanted.'
+                          that do not exist, while it is not desired.'
                         type: integer
                       saved:
                         description: As months, for the replicas that were saved.

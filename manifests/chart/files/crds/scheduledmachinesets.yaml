@@ -90,8 +90,8 @@ spec:
                     type: object
                     properties:
                       schedule:
-                        description: The schedule that decides when the machine exists. While it cannot be read,
-                          nothing changes.
+                        description: The schedule that decides when the machine exists, in the same namespace. While
+                          it cannot be read, nothing changes.
                         type: object
                         properties:
                           apiVersion:
@@ -326,7 +326,8 @@ spec:
                         properties:
                           labels:
                             description: Labels of the Machine. Cluster API copies those under node-role.kubernetes.io/
-                              and node.cluster.x-k8s.io/ to the Node.
+                              and node.cluster.x-k8s.io/ to the Node. If you use cluster.x-k8s.io/watch-filter,
+                              set it on all three templates.
                             type: object
                             maxProperties: 64
                             x-kubernetes-validations:
@@ -379,8 +380,8 @@ spec:
                         maximum: 255
                         minimum: 0
                       gracefulShutdownTimeout:
-                        description: 'Time for which a machine is kept after it is no longer wanted, before it is
-                          drained: a duration such as 90m or 1h30m, at most 24h; 0s is valid.'
+                        description: 'Time for which a machine is kept after it is no longer desired, before it
+                          is drained: a duration such as 90m or 1h30m, at most 24h; 0s is valid.'
                         type: string
                         default: 5m
                         maxLength: 32
@@ -437,7 +438,9 @@ spec:
                                 \u03BC]s|[.][0-9]+([nu\xB5\u03BCm]?s|m|h))+)$') && duration(self) <= duration('24h')"
                           reserve:
                             description: Part of the time that is kept for the provider to tear the machine down,
-                              after the drain.
+                              after the drain. Allow 30 seconds plus the teardown, because Cluster API looks at
+                              a drain only every 20 seconds. With the guard, add a minute for its confirmation,
+                              and allow at least two minutes in all.
                             type: string
                             default: 2m
                             maxLength: 32
@@ -489,7 +492,7 @@ spec:
                             description: True sends a guard to the host with the bootstrap data, from the next join
                               on. It stops the kubelet and the cluster's containers after the drain, or 30 seconds
                               before the deadline even if everything else is down, and confirms that. Needs a K0sWorkerConfig
-                              or KubeadmConfig, and systemd and curl.
+                              or KubeadmConfig, systemd and curl, and a RemoteMachine must not have a provisionJob.
                             type: boolean
                         required:
                         - deadline
@@ -499,7 +502,7 @@ spec:
                           rule: '!has(self.enforceOnHost) || !self.enforceOnHost || !has(self.onScheduleFailure)
                             || self.onScheduleFailure != ''Keep'''
                       readyTimeout:
-                        description: 'Time within which a machine that is wanted must be ready, or it is reported
+                        description: 'Time within which a machine that is desired must be ready, or it is reported
                           as Late: a duration such as 20m. The default is the manager''s --ready-timeout, 30m unless
                           it is set.'
                         type: string
@@ -705,7 +708,8 @@ spec:
                             minLength: 1
                           maxItems: 32
                     schedule:
-                      description: Replaces the template's schedule.
+                      description: Replaces the template's schedule, as for an owner who needs the server earlier
+                        or never lends on Thursdays.
                       type: object
                       properties:
                         apiVersion:
@@ -732,7 +736,7 @@ spec:
                       - name
                     labels:
                       description: Labels of the ScheduledMachine, over those of the template. Keys with a reserved
-                        prefix are ignored.
+                        prefix are ignored. Commands select by these labels, and they do not reach the Node.
                       type: object
                       maxProperties: 64
                       additionalProperties:
@@ -746,7 +750,7 @@ spec:
                       minimum: 0
                     bootstrap:
                       description: 'Merged over the template''s bootstrapSpec.spec: objects are merged, lists replaced,
-                        and null removes a field.'
+                        and null removes a field. A null arrives only with kubectl apply --server-side.'
                       type: object
                       x-kubernetes-preserve-unknown-fields: true
                     infrastructure:
@@ -771,7 +775,7 @@ spec:
                 minimum: 1
               adopt:
                 description: True takes over an existing ScheduledMachine with a host's name. Its Machine is not
-                  touched.
+                  touched. Keep your GitOps tool from pruning that object.
                 type: boolean
                 default: false
               whenRemoved:
@@ -792,8 +796,8 @@ spec:
               observedGeneration: -1
             properties:
               phase:
-                description: Active while a host is wanted, else Inactive; ShuttingDown during deletion; Error while
-                  it is stalled.
+                description: Active while a host is desired, else Inactive; ShuttingDown during deletion; Error
+                  while it is stalled.
                 type: string
               message:
                 description: The numbers in a sentence.
@@ -852,10 +856,10 @@ spec:
                 description: Hosts whose machine should exist now.
                 type: integer
               ready:
-                description: Wanted hosts whose node is ready.
+                description: Desired hosts whose node is ready.
                 type: integer
               waiting:
-                description: Wanted hosts that maxStarting holds back.
+                description: Desired hosts that maxStarting holds back.
                 type: integer
               blocked:
                 description: Hosts whose server another ScheduledMachine still has, or has taken back.
@@ -912,7 +916,7 @@ spec:
                         description: Up to 13 months, in the format of a ScheduledMachine's status.history.months,
                           followed by the numbers of status.history.detail.months, the seconds that were enough
                           for a start and for a teardown, and the numbers of pending starts, missed starts, interrupted
-                          stays, and returns that were not seen, not confirmed, and silent.
+                          stays, and returns that were not seen, not confirmed, and unreachable.
                         type: string
                       name:
                         description: Name of the ScheduledMachine, if they are of one.
@@ -934,7 +938,7 @@ spec:
                           description: Up to 13 months, in the format of a ScheduledMachine's status.history.months,
                             followed by the numbers of status.history.detail.months, the seconds that were enough
                             for a start and for a teardown, and the numbers of pending starts, missed starts, interrupted
-                            stays, and returns that were not seen, not confirmed, and silent.
+                            stays, and returns that were not seen, not confirmed, and unreachable.
                           type: string
                         name:
                           description: Name of the ScheduledMachine, if they are of one.
