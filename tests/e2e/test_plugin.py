@@ -140,7 +140,7 @@ def test_the_pages_show_what_the_plugin_prints(own_environment: Callable[..., En
             top.send_signal(signal.SIGINT)
     assert top.returncode == 0
 
-    replay("reference/kubectl-plugin.md", alice)
+    replay(Path(__file__).with_name("daily_commands.md"), alice)
     replay(Path(__file__).with_name("mistakes.md"), alice)
 
 
@@ -186,7 +186,7 @@ def test_doctor_finds_a_fault_of_each_sort(own_environment: Callable[..., Enviro
         }
         assert tuple(expected) == CHECK_NAMES
         assert findings("--stuck-after 0s", alice) == expected
-        replay("reference/doctor.md", alice)
+        replay(Path(__file__).with_name("doctor.md"), alice)
 
         # Every command that it suggests can be run, and those that promise a repair keep the promise.
         (tmp_path / "manifests").symlink_to(MANIFESTS)

@@ -11,6 +11,7 @@ from .cli_reference import cli_reference
 from .content import DOCS
 from .controls_reference import controls_reference
 from .doctor_reference import doctor_reference
+from .output_reference import report_reference, why_reference
 from .python_reference import PAGES, python_reference
 from .remedies_reference import remedies_reference
 from .status_reference import status_reference
@@ -22,7 +23,9 @@ _GENERATORS: dict[str, Callable[[], Iterable[str]]] = {
     "doctor.md": doctor_reference,
     **{page: partial(python_reference, page) for page in PAGES},
     "remedies.md": remedies_reference,
+    "report.md": report_reference,
     "status.md": status_reference,
+    "why.md": why_reference,
 }
 _MARK = "<!-- The rest is written by ./dev reference. Do not edit. -->"
 

@@ -2,10 +2,12 @@
 
 from __future__ import annotations
 
+import json
 import re
 
 import pytest
 
+from docsite.output_reference import described_outputs
 from support.transcript import DOCS, compare_text, is_updating
 from unit.cli.lab import OWNERS
 
@@ -109,6 +111,12 @@ def test_the_report_has_a_lost_night_and_a_late_morning(lab, tmp_path, monkeypat
     lab.run("hold lab-3 --until 07:12")
     lab.until(13, "12:00")
     lab.replay("reference/report.md", "Example")
+    # These keys have no column of their own.
+    others = {"namespace", "name", "machines", "withoutRecord", "partlyUtc"}
+    outputs = described_outputs()
+    for flag, rows, columns in (("", "rows", outputs["totals"]), ("--each", "lendings", outputs["lendings"])):
+        row = json.loads(lab.run(f"report {flag} -o json"))[rows][0]
+        assert set(row) - others == {key for column in columns.values() for key in column["keys"]}
     lab.run("report --png month.png")
     picture = (tmp_path / "month.png").read_bytes()
     if is_updating():

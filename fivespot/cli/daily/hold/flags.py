@@ -62,12 +62,16 @@ def hold(**options: Unpack[HoldOptions]) -> None:
     """Keep machines as they are, up or down, whatever their schedule says.
 
     Sets the annotation cluster.x-k8s.io/paused with your name and the end of the hold. Until then nothing is created
-    or deleted; only the kill switch and a reclaim still act. A set or a schedule stands for all its machines.
+    or deleted; only the kill switch and a reclaim still act. A set or a schedule stands for all its present machines.
+    A lost machine is not replaced during a hold. The annotation stays after the end, until release removes it.
 
     \b
     fivespot hold web-1 --for 2h --reason "taking a heap dump"
     fivespot hold tbss/office-hours --until 20:00
     fivespot hold -l rack=r1 --for 30m
+
+    Whoever may patch the object can write any name, so only the API server's audit log proves who set a hold or a
+    reclaim.
 
     Exit codes: 0 done, 1 a machine could not be held, 2 the arguments or the cluster cannot be used.
     """
@@ -118,7 +122,9 @@ def reclaim(**options: Unpack[ReclaimOptions]) -> None:
     not created again before that end. With --from the drain begins early enough for the server to be back at that
     time, from which --for and --until count. The manager's limit on deletions applies to machines that -l, --all,
     a set or a schedule chooses. --end also ends an emergency reclaim.
-    It warns if a pause or the global pause keeps the machine, or if the drain may outlast the reclaim.
+    It warns if a pause or the global pause keeps the machine, or if the drain may outlast the reclaim, and sets the
+    reclaim all the same. With -l or --all, --end leaves a reclaim that was set by name and has no end, unless you add
+    --force.
 
     \b
     fivespot reclaim web-1 --for 4h --reason "replacing a disk"

@@ -46,7 +46,11 @@ class _Options(TypedDict):
 @click.option("-l", "--selector", metavar="SELECTOR", help="Only machines with these labels, such as rack=r1.")
 @all_namespaces_option
 @click.option("-o", "--output", type=click.Choice(["text", "json", "csv"]), default="text", help="Output format.")
-@click.option("--png", metavar="FILE", help="Draw the rows by nights, too; - is standard output, in place of the text.")
+@click.option(
+    "--png",
+    metavar="FILE",
+    help="Draw the worst 60 rows by nights, too; - is standard output, in place of the text. Needs the extra plot.",
+)
 @timezone_option
 @cluster_options
 def report(**options: Unpack[_Options]) -> None:
@@ -61,7 +65,12 @@ def report(**options: Unpack[_Options]) -> None:
     fivespot report --month last --each -o csv        the stored hand-backs of last month
 
     It also gives the leadTime and handback.reserve that would have been enough. The figures come from status.history,
-    so machines that were deleted are not in them, except the former hosts of a set.
+    so machines that were deleted are not in them, except the former hosts of a set. With --by, a machine counts for the
+    owners, set and schedule that it has now. docs/reference/report.md explains the columns.
+
+    With --each, a lending belongs to the period in which it was handed back, or was due if it was late, so consecutive
+    lists have it once. In JSON and CSV, complete is false if a period reaches beyond what is stored. In CSV, a name
+    that a spreadsheet would take for a formula, number or date begins with an apostrophe.
 
     Exit codes: 0 shown, 2 the arguments or the cluster cannot be used.
     """

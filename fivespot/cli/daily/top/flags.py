@@ -34,7 +34,8 @@ def top(**options: Unpack[_Options]) -> None:
     """Watch schedules and machines on a live board; those that need attention come first.
 
     Reads only. The arrow keys scroll, ? shows the legend, q quits. Without a terminal, and with -o json, it writes a
-    line for each change.
+    line for each change. The board needs the extra demo. Rows with one cause are shown as one, and s pages through the
+    schedules.
 
     Exit codes: 0 ended by q or Ctrl-C, 2 the arguments or the cluster cannot be used.
     """

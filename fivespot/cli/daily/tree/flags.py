@@ -40,6 +40,9 @@ def tree(**options: Unpack[_Options]) -> None:
     fivespot tree sms/lab             a set with its hosts
     fivespot tree tbss/office-hours   one schedule with its machines
 
+    A foreign object has the machine's name and belongs to somebody else. The state of a Node is the one that Cluster
+    API reports, so you need no access to the workload cluster.
+
     Exit codes: 0 shown, 2 the arguments or the cluster cannot be used.
     """
     from .command import tree as run

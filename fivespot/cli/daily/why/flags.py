@@ -45,7 +45,9 @@ class _Options(TypedDict):
 def why(**options: Unpack[_Options]) -> None:
     """Say where a server is, why, and what to do; or explain a set or a schedule.
 
-    Reads only, with your own rights, and says what it could not read.
+    Runs the controller's own decision code on the current objects. Reads only, with your own rights, and says what it
+    could not read. Of the next window, it knows the end only from a TimeBasedSpotSchedule or an override; timeline
+    shows the windows of other kinds that are too short for a hand-back.
 
     \b
     fivespot why web-1               a ScheduledMachine; also sm/web-1, team-a/web-1
@@ -56,7 +58,12 @@ def why(**options: Unpack[_Options]) -> None:
     fivespot why --all --watch       all machines, as they change
 
     Exit codes: 0 in the desired state, 1 not (yet) in the desired state, 2 unknown, or the arguments are wrong. Of
-    several machines the highest code counts.
+    several machines the highest code counts. A server that has an error or is not confirmed to be back gives 1, and so
+    does a schedule that has no current verdict.
+
+    In JSON, verdict repeats that code as AsWanted, NotAsWanted or CannotTell. headline has the first sentences, health
+    the state and the problems, and each remedy a code. A set also has causes and overruled, and a capacity has size,
+    next, removals and scaleUps.
     """
     from .command import why as run
 

@@ -62,7 +62,8 @@ class _Options(TypedDict):
     "--service-account",
     metavar="NAMESPACE/NAME",
     callback=_account,
-    help="Account of the manager; by default it is taken from the manager's Deployment.",
+    help="Account of the manager; by default it is taken from the manager's Deployment, which has the label "
+    "app.kubernetes.io/name=fivespot.",
 )
 @click.option(
     "--stuck-after",
@@ -81,7 +82,8 @@ def doctor(**options: Unpack[_Options]) -> None:
     """Check an installation and its objects, and say what to do about each fault.
 
     Looks at all namespaces unless -n names one. Changes nothing, works with your own rights, and says what it could
-    not check.
+    not check. Start at the top, because causes are listed before their symptoms. -o json also lists the findings beyond
+    the first ten of a check, and their further objects under also.
 
     Exit codes: 0 no errors, 1 errors, 2 the arguments or the cluster cannot be used.
     """

@@ -34,7 +34,7 @@ class _Options(TypedDict):
     multiple=True,
     metavar="TITLE=VALUE",
     help="Only rows with this value in a column, in any case; with != only those without it. Repeatable: several "
-    "values of one column are alternatives.",
+    "values of one column are alternatives. A cell with a list, such as NetBox's tags, matches by any entry.",
 )
 @click.option("--sheet", metavar="NAME", help="The sheet of a workbook; default the only one with a header.")
 @click.option(
@@ -64,11 +64,15 @@ def hosts(**options: Unpack[_Options]) -> None:
     It is recognized by its hostID, else by its name, else by its address. If hosts of that set have addresses, a column
     with a usual title, such as IP Address, IP or Address, gives them, unless another column does. Nothing is written if
     a host would be left with neither an address nor a pool, or if its hostID changes while it has fields without a
-    column.
+    column. A pool replaces an address and the reverse, and a column for an entry of a list decides the whole list.
 
     Without --into it prints spec.hosts. With --into the hosts that FILE lacks leave the set, unless you give --add; at
     a terminal it asks first. Standard error tells the number of hosts, the rows that were left out and why, and rows
     that mean the same server. No cluster is contacted.
+
+    A hidden or struck-through row, or one with another Status than Active, is refused until # or --where leaves it out.
+    Each block of rows is read by its own header. Save a file with only a word or two of Chinese as "CSV UTF-8", because
+    its bytes can pass for UTF-8.
 
     \b
     Examples:
