@@ -153,8 +153,10 @@ def test_no_job_of_the_manual_spends_a_retry_on_a_drain() -> None:
         assert {"action": "Ignore", "onPodConditions": [evicted]} in rules, block
 
 
-def test_the_readmes_machine_follows_the_schedule_beside_it() -> None:
+def test_the_readme_has_the_guides_example_and_states_its_times() -> None:
     [block] = blocks(ROOT / "README.md", "yaml")
+    guides_example = (ROOT / "manifests" / "examples" / "lab.yaml").read_text()
+    assert list(yaml.safe_load_all(block.text)) == list(yaml.safe_load_all(guides_example))
     result = CliRunner().invoke(cli, "timeline -f - --from 2027-03-01 --to +2d", input=block.text)
     assert "Mon 2027-03-01 19:00 Tue 2027-03-02 06:53 Tue 2027-03-02 07:00" in " ".join(result.output.split())
 

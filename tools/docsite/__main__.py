@@ -14,7 +14,7 @@ from pathlib import Path
 import yaml
 
 from .content import ROOT, BrokenLink, site_content
-from .navigation import llms_txt, read_navigation, site_tabs
+from .navigation import joined_index, llms_txt, read_navigation, site_tabs
 
 _HERE = Path(__file__).parent
 _WORK = ROOT / ".cache" / "docs"
@@ -60,7 +60,7 @@ def _install_zensical() -> Path:
 
 def _build(zensical: Path) -> None:
     content = site_content()
-    index = content["index.md"].decode()
+    index = joined_index(content["index.md"].decode(), content["develop/index.md"].decode())
     sections = read_navigation(index)
     settings = (_HERE / "site.yaml").read_text() + yaml.safe_dump({"nav": site_tabs(index)})
 

@@ -1,7 +1,8 @@
-"""The structure of the site, read from ``docs/README.md``: its headings and the pages in its lists."""
+"""The structure of the site, read from its two indexes: their headings and the pages in their lists."""
 
 from __future__ import annotations
 
+import posixpath
 import re
 from typing import NamedTuple
 
@@ -14,6 +15,12 @@ class Entry(NamedTuple):
     title: str
     path: str
     summary: str
+
+
+def joined_index(operators: str, developers: str) -> str:
+    """Return ``docs/README.md`` followed by the sections of ``docs/develop/README.md``, with links from the root."""
+    sections = developers[developers.index("\n## ") :]
+    return operators + re.sub(r"(?<=\]\()[^)#]+", lambda path: posixpath.normpath(f"develop/{path[0]}"), sections)
 
 
 def read_navigation(index: str) -> dict[str, list[Entry]]:

@@ -1,4 +1,4 @@
-# Settings of Zensical, in the format of MkDocs. The navigation is added from docs/README.md.
+# Settings of Zensical, in the format of MkDocs. The navigation is added from docs/README.md and docs/develop/README.md.
 site_name: fivespot
 site_description: Cluster API machines on a schedule
 copyright: Apache-2.0

@@ -14,7 +14,7 @@ from compat.public import PUBLIC, documented_names
 from docsite.content import DOCS, ROOT, site_content
 from docsite.doctor_reference import described_checks, findings
 from docsite.markup import prose
-from docsite.navigation import llms_txt, site_tabs
+from docsite.navigation import joined_index, llms_txt, site_tabs
 from docsite.printed_texts import arguments_of
 from docsite.python_reference import PAGES
 from docsite.reference import reference_pages
@@ -31,23 +31,28 @@ def site() -> dict[str, str]:
     return {path: content.decode() if path.endswith(".md") else "" for path, content in site_content().items()}
 
 
+@pytest.fixture(scope="module")
+def index(site: dict[str, str]) -> str:
+    return joined_index(site["index.md"], site["develop/index.md"])
+
+
 def test_every_condition_and_reason_of_the_code_has_a_meaning_and_no_other() -> None:
     written = {name for names in written_names().values() for name in names}
     assert written == {*meanings()["conditions"], *meanings()["reasons"]}, "edit tools/docsite/meanings.yaml"
 
 
-def test_every_page_is_in_the_navigation_and_in_llms_txt(site: dict[str, str]) -> None:
-    listed = set(re.findall(r"^- \[.+?\]\((.+?)\): \S", llms_txt(site["index.md"]), re.MULTILINE))
+def test_every_page_is_in_the_navigation_and_in_llms_txt(index: str) -> None:
+    listed = set(re.findall(r"^- \[.+?\]\((.+?)\): \S", llms_txt(index), re.MULTILINE))
     pages = {str(page.relative_to(DOCS)).replace("README", "index") for page in DOCS.rglob("*.md")}
-    missing = pages - listed - {"index.md"}
-    assert not missing, "add a line `- [Title](page.md): summary.` to docs/README.md"
+    missing = pages - listed - {"index.md", "develop/index.md"}
+    assert not missing, "add a line `- [Title](page.md): summary.` to docs/README.md or docs/develop/README.md"
 
 
-def test_five_tabs_hold_the_index_and_every_page_that_it_lists(site: dict[str, str]) -> None:
-    tabs = site_tabs(site["index.md"])
+def test_five_tabs_hold_the_index_and_every_page_that_it_lists(index: str) -> None:
+    tabs = site_tabs(index)
     titles = [title for tab in tabs for title in tab]
     assert titles == ["Start and lend", "Look up", "Special cases", "The library", "Contribute"]
-    listed = re.findall(r"^- \[.+?\]\((.+?)\)", site["index.md"], re.MULTILINE)
+    listed = re.findall(r"^- \[.+?\]\((.+?)\)", index, re.MULTILINE)
     assert re.findall(r"[\w/-]+\.md", str(tabs)) == ["index.md", *listed]
 
 
