@@ -120,6 +120,7 @@ def test_a_member_is_promised_only_if_the_manual_shows_it() -> None:
     ("changelog", "accepted"),
     [
         ("### Before you upgrade\n\n- **If you use\n  `a`, write `b`.**\n\n### Security\n", {"a is gone"}),
+        ("### Before you upgrade\n\n#### Authors\n\n- **If you use `a`, write `b`.**\n", {"a is gone"}),
         ("### Before you upgrade\n\n- **If you use `c`, write `d`.**\n", set()),
         ("### Before you upgrade\n\n### What you will notice\n\n- **If you use `a`, write `b`.**\n", set()),
     ],

@@ -27,7 +27,7 @@ class Accepted:
 
     def justified(self, changelog: str) -> set[str]:
         """Return the harmless differences, and the breaks whose step the changelog has under "Before you upgrade"."""
-        sections = re.findall(r"^### Before you upgrade\n(.*?)(?=^#|\Z)", changelog, re.MULTILINE | re.DOTALL)
+        sections = re.findall(r"^### Before you upgrade\n(.*?)(?=^#{1,3} |\Z)", changelog, re.MULTILINE | re.DOTALL)
         steps = " ".join("\n".join(sections).split())
         explained = (group for step, group in self.breaks.items() if f"- **{step}" in steps)
         return {difference for group in (*self.harmless.values(), *explained) for difference in group}
