@@ -7,7 +7,7 @@ words:
   joining: It is desired, and its node is not ready yet.
   on its way back: It is being drained or cleaned up.
   unreachable: >-
-    It has a guard, and [went off or was cut off](../guides/handback.md#a-silent-server). Once the guard was to stop it,
+    It has a guard, and [went off or was cut off](../guides/handback.md#an-unreachable-server). Once the guard was to stop it,
     nothing shows whether it answers again.
   not confirmed: Its Machine is gone, but [jobs may still run](../guides/handback.md#not-confirmed).
   lent by another ScheduledMachine: Another ScheduledMachine for [the same server](servers.md) has it.
