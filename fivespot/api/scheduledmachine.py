@@ -118,7 +118,8 @@ class MachineTemplate(ApiModel):
 
     labels: Labels | None = None
     """Labels of the Machine. Cluster API copies those under node-role.kubernetes.io/ and node.cluster.x-k8s.io/ to
-    the Node. If you use cluster.x-k8s.io/watch-filter, set it on all three templates."""
+    the Node. If you use cluster.x-k8s.io/watch-filter or cluster.x-k8s.io/skip-remediation, set it on all three
+    templates."""
     annotations: Annotations | None = None
     """Annotations of the Machine."""
     version: Annotated[str, Field(min_length=1, max_length=256)] | None = None

@@ -326,8 +326,8 @@ spec:
                         properties:
                           labels:
                             description: Labels of the Machine. Cluster API copies those under node-role.kubernetes.io/
-                              and node.cluster.x-k8s.io/ to the Node. If you use cluster.x-k8s.io/watch-filter,
-                              set it on all three templates.
+                              and node.cluster.x-k8s.io/ to the Node. If you use cluster.x-k8s.io/watch-filter or
+                              cluster.x-k8s.io/skip-remediation, set it on all three templates.
                             type: object
                             maxProperties: 64
                             x-kubernetes-validations:
