@@ -111,7 +111,7 @@ totals:
     keys: [enoughLeadTimeSeconds]
     means: >-
       The `leadTime` that would have been enough. It is the second longest start in the month of UTC, so one bad night
-      never sets it. A row of several machines or months shows the greatest.
+      never sets it, and it is `-` until two nights are measured. A row of several machines or months shows the greatest.
   RESERVE:
     keys: [enoughReserveSeconds]
     means: >-

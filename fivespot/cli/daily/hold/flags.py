@@ -70,8 +70,8 @@ def hold(**options: Unpack[HoldOptions]) -> None:
     fivespot hold tbss/office-hours --until 20:00
     fivespot hold -l rack=r1 --for 30m
 
-    Whoever may patch the object can write any name, so only the API server's audit log proves who set a hold or a
-    reclaim.
+    The annotation's value is JSON with by, until and reason. Whoever may patch the object can write any name, so only
+    the API server's audit log proves who set a hold or a reclaim.
 
     Exit codes: 0 done, 1 a machine could not be held, 2 the arguments or the cluster cannot be used.
     """

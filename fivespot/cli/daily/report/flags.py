@@ -69,8 +69,10 @@ def report(**options: Unpack[_Options]) -> None:
     owners, set and schedule that it has now. docs/reference/report.md explains the columns.
 
     With --each, a lending belongs to the period in which it was handed back, or was due if it was late, so consecutive
-    lists have it once. In JSON and CSV, complete is false if a period reaches beyond what is stored. In CSV, a name
-    that a spreadsheet would take for a formula, number or date begins with an apostrophe.
+    lists have it once. One that never came up belongs to the period of its start.
+
+    In JSON and CSV, complete is false if a period reaches beyond what is stored, and an owner is User/NAME or
+    Group/NAME. In CSV, a name that a spreadsheet would take for a formula, number or date begins with an apostrophe.
 
     Exit codes: 0 shown, 2 the arguments or the cluster cannot be used.
     """
