@@ -263,7 +263,7 @@ class NextSizeStatus(SizeStatus):
     time: Timestamp | None = None
     """Time of the change."""
     tentative: bool | None = None
-    """True if it depends on something that no schedule has announced yet."""
+    """True if it depends on something that no schedule has announced yet, or while PeaksResolved is False."""
 
 
 class ScheduledCapacityStatus(ApiModel):

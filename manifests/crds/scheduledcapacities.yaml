@@ -503,7 +503,8 @@ spec:
                     format: date-time
                     maxLength: 64
                   tentative:
-                    description: True if it depends on something that no schedule has announced yet.
+                    description: True if it depends on something that no schedule has announced yet, or while PeaksResolved
+                      is False.
                     type: boolean
               ready:
                 description: Whether the phase is Active.

@@ -61,8 +61,8 @@ class _Options(TypedDict):
     is_flag=True,
     help="Show only the active times that the files would add to or remove from the cluster's schedules, and from "
     "those that build on them, in the namespaces that you may list. Overrides of fivespot override are taken to stay, "
-    "and a schedule whose future is unknown is left out. The exit code "
-    "is 0 if there are none, 1 if there are, and 2 after an error.",
+    "and a schedule whose future is unknown is left out. Of a machine, set or capacity, only its choice of schedule is "
+    "compared. The exit code is 0 if there are none, 1 if there are, and 2 after an error.",
 )
 @click.option("--name", metavar="[NAMESPACE/][KIND/]NAME", help="The schedule to show, if there are several.")
 @output_option
@@ -116,7 +116,8 @@ def timeline(**options: Unpack[_Options]) -> None:
 
     JSON has kind, namespace, name, initialActive, and transitions with at and active. Where they apply, it also has
     overridden and leadAndLag with start and end, assumed, memberWarnings, specWarnings, horizon, machines and pools.
-    With --diff it has schedules, each with the times gained and lost.
+    With --diff it has schedules, each with the times gained and lost, and switches for the objects that get another
+    schedule, with names, from and to.
 
     Exit codes: 0 shown, 1 a provider's code failed, 2 the file, the schedule or the arguments cannot be used.
     """
