@@ -8,8 +8,6 @@ harmless:
     - "ScheduledCapacity has the rule fb8e28fe !has(self.peaks) || self.peaks.all(peak, has"
   A corrected result, since the next change is that of the base and not the start of a distant override:
     - "ManualSchedule stored/build-farm has next 2026-01-06T18:00:00Z, not 2027-04-05T06:00:00Z"
-  The default is still +14d, but the command applies it, since the new flag --diff has another:
-    - "no longer so: fivespot timeline --to defaults to +14d"
 
 # By the first words of their step under "Before you upgrade" in the changelog.
 breaks:
