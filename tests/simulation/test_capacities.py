@@ -106,7 +106,7 @@ def counted(rig):
 
 @pytest.mark.costly
 @pytest.mark.contract("E11")
-async def test_replica_hours_count_what_is_ready_within_a_period_across_restarts():
+async def test_replica_hours_count_what_is_ready_by_day_and_by_night_across_restarts():
     async with world(scaling(capacity={"activeValue": 100, "inactiveValue": 3})) as rig:
         for ready, seconds in ((99, 3600), (100, 1800)):
             rig.of(POOLS).patch(status={"replicas": 100, "readyReplicas": ready})
@@ -120,7 +120,8 @@ async def test_replica_hours_count_what_is_ready_within_a_period_across_restarts
         async with rig.manager():
             await asyncio.sleep(7200)
         _, ready, replicas = counted(rig)
-        assert (ready, replicas) == (pytest.approx(1800, abs=5), pytest.approx(99 * 3600 + 100 * 1800, abs=600))
+        expected = 99 * 3600 + 100 * 1800 + 3 * 7200
+        assert (ready, replicas) == (pytest.approx(1800, abs=5), pytest.approx(expected, abs=600))
 
 
 @pytest.mark.contract("E9")

@@ -7,6 +7,7 @@ import pytest
 
 from fivespot.history.record import read_history
 from fivespot.runtime.objects import rfc3339
+from fivespot.testing.faults import Rule
 from support.capacities import MAX_SIZE, MIN_SIZE, POOLS, RANGES, TIDE, pool, scaling
 from support.pools import TIDES, replicas_of, running, shown, world
 
@@ -192,3 +193,22 @@ async def test_the_next_size_is_tentative_while_a_peak_holds_its_last_verdict(de
             rig.of(TIDES, "a").delete()
         await asyncio.sleep(120)
         assert (rig.status["nextSize"]["max"], rig.status["nextSize"].get("tentative")) == (20, True)
+
+
+@pytest.mark.contract("E1")
+async def test_a_pool_at_rest_takes_two_reads_a_minute_and_no_write_whatever_its_peaks():
+    async with running(peaked(a=8, b=20)) as rig:
+        await say(rig, "a", True)
+        await say(rig, "b", False)
+        rig.of(POOLS).patch(status={"replicas": 8, "readyReplicas": 8})
+        await asyncio.sleep(90)
+        sent = []
+
+        class Counted:
+            async def apply(self, request, handler):
+                sent.append(request.method)
+                return await handler(request)
+
+        rig.cluster.faults.add(*(Rule(Counted(), verb=verb) for verb in ("get", "list", "patch", "create", "update")))
+        await asyncio.sleep(600)
+        assert sent == ["GET"] * 20
