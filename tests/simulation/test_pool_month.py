@@ -16,11 +16,11 @@ from fivespot.history.replica_time import read_replica_time
 from fivespot.lending.kinds import CAPACITIES
 from fivespot.views.report.record import Record
 from fivespot.views.report.rows import build_report
-from simulation.pool_site import hours, pool_site, window
+from simulation.pool_site import Steps, hours, pool_site, window
 
 pytestmark = [pytest.mark.virtual_time, pytest.mark.contract("E11", "E14", "E15")]
 
-BERLIN, MINUTE = ZoneInfo("Europe/Berlin"), timedelta(minutes=1)
+BERLIN, MINUTE, SECOND = ZoneInfo("Europe/Berlin"), timedelta(minutes=1), timedelta(seconds=1)
 HOLIDAYS = (date(2027, 3, 26), date(2027, 3, 29))
 """Good Friday and Easter Monday. The clocks change between them."""
 SCHEDULES = {
@@ -83,6 +83,18 @@ class Model:
         return True, tuple(map(max, zip(*sizes, strict=True)))
 
 
+def steps(asked, end):
+    """The sizes that were asked for, without one that a rise passes at once because a peak begins at that instant."""
+    found = Steps()
+    for (size, *_), at in zip(asked.values, asked.instants, strict=True):
+        if at >= end:
+            break
+        if len(found.values) > 1 and found.values[-2] < found.values[-1] < size and at - found.instants[-1] < SECOND:
+            del found.values[-1], found.instants[-1]
+        found.note(at, size)
+    return found.values
+
+
 def reported(site, name):
     stored = site.rig.named(name).status["history"]
     record = Record(CAPACITIES, "default", name, "Kind/name", read_history(stored), replicas=read_replica_time(stored))
@@ -129,10 +141,7 @@ async def test_each_size_and_the_hours_equal_an_independent_calculation(monkeypa
                 minutes["replicaHours"] += replicas
                 minutes["replicaHoursSaved"] += 0 if up else max(model.active[0] - replicas, 0)
             # No size was passed through between two minutes, as at a change from one peak to another.
-            sizes = [size for (size, *_), at in zip(asked.values, asked.instants, strict=True) if at < instant]
-            assert [
-                size for size, before in zip(sizes, [None, *sizes], strict=False) if size != before
-            ] == expected_steps
+            assert steps(asked, instant) == expected_steps, model.name
             report = reported(site, model.name)
             for figure, amount in minutes.items():
                 assert report[figure] == pytest.approx(amount / 60, rel=0.005), (model.name, figure)
