@@ -3,8 +3,8 @@
 Each case creates the hosts, starts the manager, opens the schedule, closes it, and deletes the hosts. It runs on the
 embedded cluster in virtual time. The time of the API server and of the simulated Cluster API is left out.
 
-During the opening, "ui" is what ``--ui`` adds, and "pages" what the open pages of the owners add to that. Their share is
-of the opening with ``--ui``. All three are measured in one run, so it depends little on the load of the computer.
+During the opening, "ui" is what ``--ui`` adds, and "pages" what the open pages of the owners add to that. Their share
+is of the opening with ``--ui``. All three are measured in one run, so it depends little on the load of the computer.
 """
 
 from __future__ import annotations
