@@ -162,3 +162,20 @@ def test_a_node_that_was_never_prepared_is_left_alone(server):
     before = server.state()
     server.succeed("undo")
     assert server.state() == before
+
+
+def test_the_preview_names_the_changes_of_the_undo_and_makes_none(server):
+    server.succeed("apply", "--workstation=ana")
+    before = server.state()
+    preview = server.succeed("check-undo")
+    assert server.state() == before
+    done = [line.removeprefix("Doing: ") for line in server.succeed("undo").splitlines() if line.startswith("Doing: ")]
+    assert done
+    assert [change for change in done if f"To do: {change}" not in preview] == []
+
+
+def test_only_the_undo_can_do_without_the_host_name(server):
+    server.refuses("apply", "--any-name", naming="--any-name", code=2)
+    server.succeed("apply")
+    assert server.run_plainly("undo").code == 2
+    assert (server.run_plainly("undo", "--any-name").code, server.path(RECORD).exists()) == (0, False)
