@@ -1,94 +1,99 @@
-# Runs prepare-server on each host of the ScheduledMachineSets in ./lab.yaml, with the settings in ./preparation.yaml.
-# It then logs in to each host as the cluster will. docs/guides/prepare-a-server.md explains both files.
+# Runs prepare-server on the hosts that `fivespot prepare` has chosen, and then logs in to each as the cluster will.
 #
-#   ansible-playbook servers/prepare.yaml --ask-become-pass [-e command=check|apply|undo] [-e only=lab-1,lab-2]
+# By itself, it asks that command for the hosts of ./lab.yaml, with ./preparation.yaml and ./lab-key.pub:
+#
+#   ansible-playbook servers/prepare.yaml --ask-become-pass [--check] [-e command=check|apply|undo] [-e only=lab-1,lab-2]
 - name: Read the list of servers
   # With --limit this play would be skipped, and the run would succeed without doing anything.
-  hosts: "{{ 'localhost' if ansible_limit is undefined else undef(hint='Write -e only=NAME in place of --limit.') }}"
+  # This line is read without a host, so the only variables that it does not know are those of -e.
+  hosts: >-
+    {{ undef(hint='Write --only NAME, or for the playbook -e only=NAME, in place of --limit.') if ansible_limit is defined
+    else undef(hint='The playbook has no option ' ~ query('varnames', unknown) | join(', ') ~ '. Use only command and only.')
+    if query('varnames', unknown) else 'localhost' }}
   gather_facts: false
   vars:
-    here: "{{ lookup('env', 'PWD') }}"
-    settings_file: "{{ here }}/preparation.yaml"
-    hosts_file: "{{ [here, settings.hosts_from | default('lab.yaml')] | path_join }}"
-    step: "{{ command | default('check' if ansible_check_mode else 'apply') }}"
-    known: [hosts_from, networks, pod_range, tunnel_port, kubernetes, repository, repository_key, keep_suspend, check_login]
+    unknown: "^(?!_|ansible_|vault_|(command|only|unknown|groups|hostvars|omit|play_hosts|playbook_dir|role_names|vars)$)"
   tasks:
-    - name: Read both files
+    - name: Read the options
+      ansible.builtin.set_fact:
+        here: "{{ lookup('env', 'PWD') }}"
+        plan_file: "{{ lookup('env', 'FIVESPOT_PREPARE_PLAN') }}"
+        step: >-
+          {{ {'check': 'check', 'apply': 'check' if ansible_check_mode else 'apply',
+          'undo': 'check-undo' if ansible_check_mode else 'undo'}.get(command | default('apply'), '') }}
+
+    - name: Stop if an option is wrong
+      ansible.builtin.fail:
+        msg: "{{ 'Write --only in place of -e only.' if step else 'command has to be check, apply or undo.' }}"
+      when: step == '' or (plan_file != '' and only is defined)
+
+    - name: Find the file with the sets
+      when: plan_file == ''
       block:
-        - name: Read the settings
+        - name: Read the setting hosts_from
+          vars:
+            settings: "{{ lookup('file', here ~ '/preparation.yaml') if (here ~ '/preparation.yaml') is exists else '' }}"
           ansible.builtin.set_fact:
-            settings: "{{ (lookup('file', settings_file) if settings_file is exists else '') | from_yaml | default({}, true) }}"
-
-        - name: Read the sets
-          ansible.builtin.set_fact:
-            sets: "{{ lookup('file', hosts_file) | from_yaml_all | select | selectattr('kind', '==', 'ScheduledMachineSet') | list }}"
+            hosts_file: "{{ (settings | from_yaml | default({}, true)).hosts_from | default('lab.yaml', true) }}"
       rescue:
-        - name: Stop if a file cannot be read
+        - name: Stop if the settings cannot be read
           ansible.builtin.fail:
-            msg: >-
-              Cannot read {{ hosts_file if settings is defined else settings_file }}.
-              Check that it exists, is saved as UTF-8, and is valid YAML. The error above has the details.
+            msg: Cannot read preparation.yaml. Check that it is saved as UTF-8, and is valid YAML.
 
-    - name: Stop if a setting is unknown
+    - name: Ask fivespot for the hosts
+      ansible.builtin.command:
+        argv: >-
+          {{ ['fivespot', 'prepare', '--print-plan'] + (['--undo'] if 'undo' in step else [])
+          + (['--only=' ~ only] if only is defined else []) + ['--', hosts_file] }}
+        chdir: "{{ here }}"
+      become: false
+      check_mode: false
+      register: answer
+      changed_when: false
+      failed_when: false
+      when: plan_file == ''
+
+    - name: Stop if it has no answer
       ansible.builtin.fail:
         msg: >-
-          preparation.yaml has the unknown setting {{ settings | reject('in', known) | join(', ') }}.
-          Use only {{ known | join(', ') }}.
-      when: settings | reject('in', known) | list | length > 0
+          {{ answer.stderr if answer.stderr | default('') is search('(?m)^fivespot: ')
+          else 'The playbook needs the command fivespot of the same release on the PATH. Install it with pipx. '
+          ~ answer.stderr | default(answer.msg, true) }}
+      when: plan_file == '' and answer.rc | default(1) != 0
 
-    - name: Read the key and the cluster's version
-      when: step != 'undo'
+    - name: Read the hosts
+      ansible.builtin.set_fact:
+        plan: "{{ (lookup('file', plan_file) if plan_file else answer.stdout) | from_json }}"
+
+    - name: Find the cluster's version
+      when: "'undo' not in step"
       block:
-        - name: Read the key
-          ansible.builtin.set_fact:
-            key: "{{ lookup('file', [here, 'lab-key.pub'] | path_join) }}"
-
         - name: Read the cluster's version
           ansible.builtin.set_fact:
-            version: "{{ settings.kubernetes if 'kubernetes' in settings
+            version: "{{ plan.kubernetes if plan.kubernetes
               else (lookup('pipe', 'cd ' ~ here | quote ~ ' && kubectl version -o json') | from_json).serverVersion.gitVersion }}"
       rescue:
-        - name: Stop if either is missing
+        - name: Stop if it is not known
           ansible.builtin.fail:
-            msg: >-
-              {{ 'Cannot read lab-key.pub. Make it as docs/guides/prepare-a-server.md says.' if key is undefined
-              else 'kubectl does not reach the cluster. Repair that, or write its version under kubernetes in preparation.yaml.' }}
+            msg: kubectl does not reach the cluster. Repair that, or write its version under kubernetes in preparation.yaml.
 
     - name: Add each host
-      loop: "{{ sets | subelements('spec.hosts', skip_missing=true) }}"
-      loop_control: {label: "{{ item.1.name }}"}
+      loop: "{{ plan.hosts }}"
+      loop_control: {label: "{{ item.title }}"}
       changed_when: false
-      vars:
-        remote: "{{ item.0.spec.template.spec.infrastructureSpec.spec | combine(item.1.infrastructure | default({})) }}"
       ansible.builtin.add_host:
-        name: "{{ item.1.name }}"
-        groups: lent
-        ansible_host: "{{ remote.address | default(item.1.name) }}"
-        ansible_port: "{{ remote.port | default(omit) }}"
-        login_key: "{{ [here, 'lab-key'] | path_join }}"
-        port_is_listed: "{{ 'port' in remote }}"
-        login_wanted: "{{ settings.check_login | default(true) | bool }}"
-        script_command: "{{ step }}"
-        script_options: >-
-          --name {{ item.1.name | quote }}
-          --host-id {{ item.1.hostID | default('') | quote }}
-          --key {{ key | default('') | quote }}
-          --kubernetes {{ version | default('') | quote }}
-          --repository {{ settings.repository | default('') | quote }}
-          --repository-key {{ settings.repository_key | default('') | quote }}
-          --tunnel-port {{ settings.tunnel_port | default(8472) | quote }}
-          --pod-range {{ settings.pod_range | default('') | quote }}
-          --workstation {{ item.1.labels['workstation-login'] | default('') | quote }}
-          {% for network in [settings.networks | default([])] | flatten %}--network {{ network | quote }} {% endfor %}
-          {{ '--keep-suspend' if item.1.name in [settings.keep_suspend | default([])] | flatten else '' }}
-
-    - name: Stop if a host is not in the list
-      ansible.builtin.fail:
-        msg: "Name only hosts of a ScheduledMachineSet. The list has: {{ groups.lent | default(['none']) | join(', ') }}."
-      when: "'lent' not in groups or (only | default('')).split(',') | select | reject('in', groups.lent) | list | length > 0"
+        name: "{{ item.title }}"
+        groups: fivespot_chosen
+        ansible_host: "{{ item.address }}"
+        ansible_port: "{{ item.port | default(omit) }}"
+        refusal: "{{ item.refusal }}"
+        login_key: "{{ item.login_key }}"
+        port_is_listed: "{{ 'port' in item }}"
+        login_wanted: "{{ plan.check_login }}"
+        script_arguments: "{{ step }} {{ item.options }} --kubernetes {{ version | default('') | quote }}"
 
 - name: Run prepare-server
-  hosts: "{{ only | default('lent') }}"
+  hosts: fivespot_chosen
   gather_facts: false
   become: true
   vars:
@@ -100,11 +105,17 @@
     ansible_remote_tmp: /tmp
     untried: No login was tried
   tasks:
+    - name: Stop if the cluster could not use the server
+      ansible.builtin.fail:
+        msg: "Refused: {{ refusal }}"
+      when: refusal != ''
+
     - name: Run it on each server, which can take a few minutes
       ansible.builtin.script:
-        cmd: prepare-server {{ script_command | quote }} {{ script_options }}
+        cmd: prepare-server {{ script_arguments }}
         executable: /bin/sh
-      check_mode: "{{ ansible_check_mode and script_command != 'check' }}"
+      # In Ansible's check mode, the script has a command that changes nothing.
+      check_mode: false
       register: result
       changed_when: "'Doing: ' in result.stdout | default('')"
       failed_when: false
@@ -113,9 +124,9 @@
       ansible.builtin.debug:
         msg: >-
           {{ result.stdout_lines | select | reject('match', untried) | list if 'stdout_lines' in result
-          else result.msg | default('Skipped.') }}
+          else result.msg }}
       # 3 stands for a server that is lent.
-      failed_when: result is not skipped and result.rc | default(2) not in [0, 3]
+      failed_when: result.rc | default(2) not in [0, 3]
 
     - name: Check the result
       when: untried in result.stdout | default('')
@@ -175,7 +186,8 @@
                   The login printed: {{ printed | trim | default('nothing', true) }}.
                   The server logged: {{ log.stdout_lines | default([]) | select | join('; ') | default('nothing', true) }}.
                   docs/guides/prepare-a-server.md#if-the-login-fails has the usual causes.
-                  If only the cluster may log in as lending, write 'check_login: false' in preparation.yaml.
+                  If only the cluster may log in as lending, or key_from leaves out your computer,
+                  write 'check_login: false' in preparation.yaml.
 
         - name: Show the result
           ansible.builtin.debug:

@@ -39,6 +39,7 @@ _SECTIONS = {
     "Set-up": {
         "demo": "Watch machines come and go, on this computer alone.",
         "connect": "Write what Cluster API needs to lend to an existing cluster.",
+        "prepare": "Prepare the servers of a set for lending, or undo that.",
         "doctor": "Check an installation, and say what to do about each fault.",
         "test-message": "Send a test message to each destination of the messages.",
         "hosts": "Write the hosts of a ScheduledMachineSet from a CSV file.",

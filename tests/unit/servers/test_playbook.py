@@ -20,6 +20,7 @@ from .server import HOME, KEY, OWNERS_RULE, RECORD, REPOSITORY
 pytestmark = pytest.mark.costly
 
 PLAYBOOK = "ansible-playbook servers/prepare.yaml --ask-become-pass"
+COMMAND = "fivespot prepare lab.yaml --ask-become-pass"
 PASSWORD = "open sesame"
 PREPARED = "It is prepared."
 SSH = f"""#!/bin/sh
@@ -87,18 +88,24 @@ class Checkout:
         with (self.home / "preparation.yaml").open("a") as file:
             file.write(f"{line}\n")
 
-    def play(self, options=""):
+    def edit_set(self, edit):
+        schedule, machine_set, _ = yaml.safe_load_all((self.home / "lab.yaml").read_text())
+        edit(machine_set["spec"])
+        (self.home / "lab.yaml").write_text(yaml.safe_dump_all([schedule, machine_set, None]))
+
+    def play(self, options="", command=PLAYBOOK):
         """Return the exit code, what became of each host, and the output."""
         environment = {
             "HOME": str(self.home),
             "PATH": f"{self.home}/bin:{Path(sys.executable).parent}:{os.defpath}",
             "LC_ALL": "C.UTF-8",
+            "KUBECONFIG": str(self.home / "no-cluster"),
             "ANSIBLE_SSH_TRANSFER_METHOD": "piped",
             # The playbook has to overrule it.
             "ANSIBLE_HOST_KEY_CHECKING": "false",
         }
         done = subprocess.run(
-            f"{PLAYBOOK} {options}",
+            f"{command} {options}",
             shell=True,
             cwd=self.home,
             env=environment,
@@ -109,7 +116,7 @@ class Checkout:
             start_new_session=True,
             check=False,
         )
-        recap = re.findall(r"^(lab-\d) +: ok=\d+ +(.*) skipped", done.stdout, re.MULTILINE)
+        recap = re.findall(r"^(?!localhost)(\S+) +: ok=\d+ +(.*) skipped", done.stdout, re.MULTILINE)
         return done.returncode, {name: re.findall(r"(\w+)=[1-9]", counts) for name, counts in recap}, done.stdout
 
 
@@ -148,6 +155,36 @@ def test_servers_that_are_off_refused_or_lent_do_not_stop_the_others(checkout):
     (checkout.home / "lab-key.pub").unlink()
     assert checkout.play("-e command=undo -e only=lab-4")[:2] == (0, {"lab-4": ["changed"]})
     assert (plain.read("/etc/ufw/rules"), "lending" in desk.read("/etc/passwd")) == (OWNERS_RULE, True)
+
+
+def test_the_command_prepares_a_server_and_undoes_that_after_it_has_left_the_list(checkout):
+    leaving, staying = checkout.list_host(hostID="{{ 6 * 7 }}"), checkout.list_host()
+    checkout.list_host(infrastructure={"address": "192.0.2.43", "user": "root"})
+    checkout.edit_set(lambda spec: spec["template"].update(metadata={"labels": {"workstation-login": "ana"}}))
+    checkout.add_setting("kubernetes: v1.34")
+    before = leaving.state("/etc", HOME)
+    code, hosts, output = checkout.play(command=COMMAND)
+    assert (code, hosts) == (1, {"lab-1": ["changed"], "lab-2": ["changed"], "lab-3": ["failed"]}), output
+    assert (output.count(PREPARED), "user: lending" in output) == (2, True)
+    assert leaving.read(f"{RECORD}/host-id") == "{{ 6 * 7 }}\n"
+    assert leaving.read("/etc/sudoers.d/take-back").startswith("ana ")
+
+    checkout.edit_set(lambda spec: spec["hosts"].pop(0))
+    code, hosts, output = checkout.play("--undo --only 192.0.2.41", COMMAND)
+    assert (code, hosts) == (0, {"192.0.2.41": ["changed"]}), output
+    assert (leaving.state("/etc", HOME), staying.path(RECORD).exists()) == (before, True)
+
+
+def test_hosts_of_one_name_in_two_sets_are_both_prepared(checkout):
+    servers = checkout.list_host(), checkout.list_host()
+    servers[1].write("/proc/sys/kernel/hostname", "lab-1\n")
+    _, first, _ = yaml.safe_load_all((checkout.home / "lab.yaml").read_text())
+    host = {**first["spec"]["hosts"].pop(), "name": "lab-1"}
+    second = {**first, "metadata": {"name": "annex", "namespace": "annex"}, "spec": {**first["spec"], "hosts": [host]}}
+    (checkout.home / "lab.yaml").write_text(yaml.safe_dump_all([first, second]))
+    code, hosts, output = checkout.play("-e ansible_timeout=20")
+    assert (code, hosts) == (0, {"lab/lab-1": ["changed"], "annex/lab-1": ["changed"]}), output
+    assert [server.path(RECORD).exists() for server in servers] == [True, True]
 
 
 def test_the_guide_prepares_all_servers_with_one_command_and_upgrades_one_first(checkout):
@@ -221,7 +258,8 @@ def test_ansibles_check_mode_changes_nothing(checkout):
     assert (code, "kubeadm=1.34" in output, server.state()) == (0, True, before), output
     checkout.play()
     prepared = server.state()
-    assert checkout.play("--check -e command=undo")[0] == 0
+    code, _, output = checkout.play("--check -e command=undo")
+    assert (code, "To do: remove the user lending" in output) == (0, True), output
     assert server.state() == prepared != before
 
 
@@ -247,18 +285,23 @@ def test_the_settings_reach_the_server(checkout):
 
 @pytest.mark.parametrize(
     ("setting", "options", "naming"),
-    [("network: 10.0.0.0/8", "", "setting network."), ("", "-e only=lab-9", "has: lab-1")],
+    [
+        ("network: 10.0.0.0/8", "", "setting network."),
+        ("", "-e only=lab-9", "has: lab-1"),
+        ("", "-e comand=check", "no option comand"),
+        ("", "-e command=chek", "check, apply or undo"),
+    ],
 )
 def test_a_misspelt_name_stops_everything(checkout, setting, options, naming):
     server = checkout.list_host()
     before = server.state()
     checkout.add_setting(setting)
     code, _, output = checkout.play(options)
-    assert (code, naming in output, server.state()) == (2, True, before), output
+    assert (code != 0, naming in output, server.state()) == (True, True, before), output
 
 
 @pytest.mark.parametrize("name", ["lab.yaml", "preparation.yaml"])
-@pytest.mark.parametrize(("addition", "encoding"), [("\tkind: [", "utf-8"), ("", "utf-16")])
+@pytest.mark.parametrize(("addition", "encoding"), [("\tkind: [", "utf-8"), ("# ä", "utf-32-le")])
 def test_a_file_that_cannot_be_read_is_named_and_stops_everything(checkout, name, addition, encoding):
     server = checkout.list_host()
     before = server.state()

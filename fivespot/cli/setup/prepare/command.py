@@ -1,0 +1,142 @@
+"""Run ``fivespot prepare`` with the flags that were given."""
+
+from __future__ import annotations
+
+import json
+import shlex
+import sys
+from collections.abc import Sequence
+from pathlib import Path
+from tempfile import TemporaryDirectory
+
+import click
+import yaml
+
+from fivespot._extras import require_unix
+from fivespot.api import names
+from fivespot.cli.shared.cluster.flags import ClusterFlags
+from fivespot.cli.shared.cluster.session import Session
+from fivespot.cli.shared.console import echo_json, warn
+from fivespot.cli.shared.documents import read_objects
+from fivespot.cli.shared.set_members import check_fields, members_of
+from fivespot.lending.status import text_at
+from fivespot.runtime import ConfigError, FivespotError, Key
+
+from .cluster_keys import KEY_FILE, choose_keys, former_key, read_stored, secret_manifest
+from .hosts import Host, choose, listed_hosts
+from .plan import plan
+from .playbook import find_ansible, run_playbook
+from .settings import FILE as SETTINGS_FILE
+from .settings import Settings, read_settings
+from .ssh_keys import read_key
+
+
+def prepare(
+    *,
+    file: str,
+    ansible_options: tuple[str, ...],
+    check: bool,
+    undo: bool,
+    only: tuple[str, ...],
+    user: str | None,
+    ask_become_pass: bool | None,
+    print_secret: bool,
+    key: str | None,
+    remove_key: str | None,
+    print_plan: bool,
+    cluster: ClusterFlags,
+) -> None:
+    """Check all input, and then run the playbook or print what was asked for."""
+    require_unix("prepare")
+    _refuse_together("--print-secret", print_secret, check=check, undo=undo, remove_key=remove_key)
+    _refuse_together("--undo", undo, key=key, remove_key=remove_key)
+    if ansible_options and not ansible_options[0].startswith("-"):
+        raise ConfigError(f"{ansible_options[0]} is one argument too many; name one file, and hosts with --only")
+    settings, hosts, named = read_settings(), _read_hosts(file, only, undo=undo), Path(key) if key else None
+    if print_plan:
+        _print_plan(hosts, settings, undo=undo)
+        return
+    if print_secret:
+        _print_secrets(file, hosts, named, cluster)
+        return
+
+    ansible = find_ansible()
+    asks = sys.stdin.isatty() if ask_become_pass is None else ask_become_pass
+    flags = {"--check": check, "--extra-vars=command=undo": undo, "--ask-become-pass": asks, f"--user={user}": user}
+    options = [*(flag for flag, wanted in flags.items() if wanted), *ansible_options]
+    with TemporaryDirectory() as folder:
+        scratch = Path(folder)
+        if undo:
+            succeeded = run_playbook(ansible, plan(hosts, settings, {}), options, scratch)
+        else:
+            version = settings.kubernetes or _read_version(cluster)
+            secrets = _secrets_of([host for host in hosts if not host.refusal])
+            stored = read_stored(cluster, secrets, scratch, replacing=bool(named))
+            keys = choose_keys(secrets, stored, named, trial_folder=scratch if check else None)
+            former = former_key(Path(remove_key), keys, stored) if remove_key else ""
+            wanted = plan(hosts, settings, keys, version=version, former_key=former)
+            succeeded = run_playbook(ansible, wanted, options, scratch)
+            if not check and any(map(stored.lacks, secrets)):
+                click.echo(f"The cluster does not have its key yet. Run: {_storing_command(file, key, cluster)}")
+    if not succeeded:
+        raise FivespotError("not every host is done; follow the remedies above, and run the command again")
+
+
+def _refuse_together(flag: str, given: bool, **others: object) -> None:
+    for name, value in others.items():
+        if given and value:
+            raise ConfigError(f"{flag} and --{name.replace('_', '-')} exclude each other")
+
+
+def _read_hosts(file: str, only: Sequence[str], *, undo: bool) -> list[Host]:
+    sets = [body for body in read_objects([file], warn) if body["kind"] == names.SET_KIND]
+    for body in sets:
+        check_fields(body)
+    hosts = choose(listed_hosts([member for body in sets for member in members_of(body)]), only, file, undo=undo)
+    for host in hosts:
+        if not host.name:
+            warn(f"{host.address} is not in {file}, so the undo concerns whichever server answers at that address")
+    return hosts
+
+
+def _secrets_of(hosts: Sequence[Host]) -> list[Key]:
+    return list(dict.fromkeys(host.secret for host in hosts if host.secret))
+
+
+def _print_plan(hosts: Sequence[Host], settings: Settings, *, undo: bool) -> None:
+    """The playbook by itself makes no key, and reads no Secret."""
+    key = None if undo else read_key(KEY_FILE)
+    if key is None and not undo:
+        raise ConfigError(f"there is no {KEY_FILE}.pub; run 'fivespot prepare' in place of the playbook")
+    keys = dict.fromkeys(_secrets_of(hosts), key) if key else {}
+    echo_json(plan(hosts, settings, keys, version=settings.kubernetes))
+
+
+def _print_secrets(file: str, hosts: Sequence[Host], named: Path | None, cluster: ClusterFlags) -> None:
+    if not (secrets := _secrets_of(hosts)):
+        raise ConfigError(f"no host of {file} names a Secret in infrastructureSpec.spec.sshKeyRef.name")
+    with TemporaryDirectory() as folder:
+        stored = read_stored(cluster, secrets, Path(folder), replacing=bool(named))
+        keys = choose_keys(secrets, stored, named, trial_folder=None)
+        manifests = [secret_manifest(secret, keys[secret], cluster.namespace) for secret in secrets]
+    click.echo(yaml.safe_dump_all(manifests, sort_keys=False), nl=False)
+
+
+def _read_version(cluster: ClusterFlags) -> str:
+    async def read(session: Session) -> str:
+        return text_at(json.loads(await session.client.raw("GET", "/version")), "gitVersion")
+
+    try:
+        return cluster.run(read)
+    except FivespotError as error:
+        remedy = f"repair that, or write the version under kubernetes in {SETTINGS_FILE}"
+        raise ConfigError(f"cannot read the cluster's version ({error}); {remedy}") from error
+
+
+def _storing_command(file: str, key: str | None, cluster: ClusterFlags) -> str:
+    def words(**flags: str | None) -> list[str]:
+        return [word for name, value in flags.items() if value for word in (f"--{name}", value)]
+
+    place = words(kubeconfig=cluster.kubeconfig, context=cluster.context)
+    printing = ["fivespot", "prepare", file, *words(key=key, namespace=cluster.namespace), *place, "--print-secret"]
+    return f"{shlex.join(printing)} | {shlex.join(['kubectl', 'apply', *place, '--server-side', '-f', '-'])}"

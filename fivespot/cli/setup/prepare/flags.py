@@ -1,0 +1,107 @@
+"""``fivespot prepare``: its flags and help."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, TypedDict, Unpack
+
+import click
+
+from fivespot.cli.shared.flags import cluster_options
+
+if TYPE_CHECKING:
+    from fivespot.cli.shared.cluster.flags import ClusterFlags
+
+
+class _Options(TypedDict):
+    file: str
+    ansible_options: tuple[str, ...]
+    check: bool
+    undo: bool
+    only: tuple[str, ...]
+    user: str | None
+    ask_become_pass: bool | None
+    print_secret: bool
+    key: str | None
+    remove_key: str | None
+    print_plan: bool
+    cluster: ClusterFlags
+
+
+@click.command()
+@click.argument("file", type=click.Path(dir_okay=False))
+@click.argument("ansible_options", nargs=-1, metavar="[-- ANSIBLE_OPTION...]")
+@click.option("--check", is_flag=True, help="Only say what would change, or why a server would be refused.")
+@click.option("--undo", is_flag=True, help="Put back what the preparation has changed, and end the cluster's access.")
+@click.option(
+    "--only",
+    multiple=True,
+    metavar="HOST,...",
+    help="Only these hosts, by name or address. With --undo, also the ADDRESS or ADDRESS:PORT of a server that has "
+    "left the list. Repeatable.",
+)
+@click.option("-u", "--user", metavar="LOGIN", help="Your login on the servers. Default: the one that ssh uses.")
+@click.option(
+    "-K",
+    "--ask-become-pass/--no-ask-become-pass",
+    default=None,
+    help="Ask once for your sudo password on the servers. Default: at a terminal.",
+)
+@click.option(
+    "--print-secret", is_flag=True, help="Print the Secret with the cluster's private key, and prepare no server."
+)
+@click.option(
+    "--key",
+    type=click.Path(dir_okay=False),
+    metavar="FILE",
+    help="The cluster's private SSH key. Default: the one in the hosts' Secret, else the file lab-key.",
+)
+@click.option(
+    "--remove-key",
+    type=click.Path(dir_okay=False),
+    metavar="FILE",
+    help="A former key of the cluster, public or private, which the servers are no longer to accept.",
+)
+# The playbook asks for this when it runs by itself.
+@click.option("--print-plan", is_flag=True, hidden=True)
+@cluster_options
+def prepare(**options: Unpack[_Options]) -> None:
+    """Prepare the servers of the ScheduledMachineSets in FILE for a kubeadm cluster, or undo that.
+
+    It runs an Ansible playbook, which logs in to each server with your own SSH key and uses sudo. The server gets
+    kubeadm, the kubelet, containerd and the user lending, and is not joined. A server whose owner could lose something
+    is refused, and one that is lent is skipped. A second run changes nothing, and completes one that broke off.
+
+    The cluster logs in with a key of its own. If neither the file lab-key nor the Secret that the hosts name exists,
+    the command makes that file. It changes nothing in the cluster, so store the key with the second line:
+
+    \b
+    fivespot prepare lab.yaml
+    fivespot prepare lab.yaml --print-secret | kubectl apply --server-side -f -
+
+    A file preparation.yaml in the current folder can have these settings:
+
+    \b
+    networks        the networks of nodes and lent servers, for ufw or firewalld
+    pod_range       the cluster's Pod range, for firewalld
+    tunnel_port     the UDP port of the network plugin; default 8472 (Flannel)
+    key_from        the only networks from which the cluster's key may log in
+    check_login     false if your computer may not log in as lending
+    keep_suspend    the workstations that may still suspend
+    kubernetes      the version, if the servers join another cluster
+    repository      the URL of a mirror of Kubernetes' apt repository
+    repository_key  the URL of another Release.key for that repository
+
+    A run keeps the other keys of the user lending, and limits such as from=. To replace the cluster's key, wait until
+    no server is lent. Go on after the second line only if every host is prepared:
+
+    \b
+    ssh-keygen -t ed25519 -N '' -f new-key
+    fivespot prepare lab.yaml --key new-key
+    fivespot prepare lab.yaml --key new-key --print-secret | kubectl apply --server-side --force-conflicts -f -
+    fivespot prepare lab.yaml --remove-key lab-key.pub
+
+    Exit codes: 0 each host is done or lent, 1 a host is refused or has failed, 2 the input cannot be used.
+    """
+    from .command import prepare as run
+
+    run(**options)

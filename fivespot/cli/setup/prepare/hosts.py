@@ -1,0 +1,145 @@
+"""Finds the servers that a run concerns, in the ScheduledMachines that the set controller would make. Pure."""
+
+from __future__ import annotations
+
+import re
+from collections import Counter
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from dataclasses import dataclass, field, replace
+from typing import Any, Final
+
+from fivespot.api import names
+from fivespot.lending.child_kinds import REMOTE_MACHINE
+from fivespot.lending.status import mapping_at, text_at
+from fivespot.runtime import ConfigError, Key
+from fivespot.views.wording import listed
+
+_USER: Final = "lending"
+_LOGIN_LABEL: Final = "workstation-login"
+_SSH_PORT: Final = 22
+_ADDRESS_AND_PORT: Final = (
+    re.compile(r"(\w[\w.-]*)(?::(\d{1,5}))?", re.ASCII),
+    re.compile(r"\[([0-9A-Fa-f:.]+)\](?::(\d{1,5}))?", re.ASCII),
+    re.compile(r"([0-9A-Fa-f]*:[0-9A-Fa-f]*:[0-9A-Fa-f:.]*)()"),
+)
+
+
+@dataclass(frozen=True, kw_only=True)
+class Host:
+    """A server. Two that are equal get the same preparation.
+
+    :param title: how the output and ``--only`` name it; it is unique.
+    :param name: its host name, which is empty for a server that has left the list.
+    :param port: None if the list has none.
+    :param owner: the login of the person who sits at it.
+    :param secret: has the key with which the cluster logs in. Its namespace is empty if the set has none.
+    :param refusal: why the cluster could not use the server after a preparation, with the remedy.
+    """
+
+    title: str = field(compare=False)
+    address: str
+    port: int | None = None
+    name: str = ""
+    host_id: str = ""
+    owner: str = ""
+    secret: Key | None = None
+    refusal: str = ""
+
+
+def listed_hosts(members: Sequence[Mapping[str, Any]]) -> list[Host]:
+    """Describe the server of each ScheduledMachine. A name that several have is preceded by its set."""
+    titles = [_titles(member) for member in members]
+    uses = Counter(title for each in titles for title in set(each))
+    return [
+        _host(member, next((title for title in each if uses[title] == 1), f"{each[-1]}/{number}"))
+        for number, (member, each) in enumerate(zip(members, titles, strict=True), 1)
+    ]
+
+
+def choose(hosts: Sequence[Host], only: Sequence[str], file: str, *, undo: bool) -> list[Host]:
+    """Return the hosts that ``--only`` names, or all, and each server once.
+
+    :raises ConfigError: there is none, or a word names no host.
+    """
+    words = [word.strip() for each in only for word in each.split(",") if word.strip()]
+    if only and not words:
+        raise ConfigError("--only names no host; leave it out to choose all")
+    chosen = [host for word in words for host in _named(word, hosts, file, undo=undo)] if words else hosts
+    if not chosen:
+        raise ConfigError(f"{file} has no ScheduledMachineSet with a host")
+    return list(_each_server_once(chosen, undo=undo))
+
+
+def _titles(member: Mapping[str, Any]) -> list[str]:
+    metadata = member["metadata"]
+    parts = (metadata["namespace"], metadata["labels"][names.LABEL_SET], metadata["name"])
+    return ["/".join(filter(None, parts[start:])) for start in (2, 1, 0)]
+
+
+def _host(member: Mapping[str, Any], title: str) -> Host:
+    metadata, infrastructure = member["metadata"], mapping_at(member, "spec", "infrastructureSpec")
+    remote = mapping_at(infrastructure, "spec")
+    secret, port = text_at(remote, "sshKeyRef", "name"), remote.get("port")
+    return Host(
+        title=title,
+        address=text_at(remote, "address") or metadata["name"],
+        port=port if isinstance(port, int) else None,
+        name=metadata["name"],
+        host_id=text_at(member, "spec", "hostID"),
+        owner=text_at(metadata, "labels", _LOGIN_LABEL),
+        secret=Key(metadata["namespace"], secret) if secret else None,
+        refusal=_refusal(text_at(infrastructure, "kind"), remote),
+    )
+
+
+def _refusal(kind: str, remote: Mapping[str, Any]) -> str:
+    where = "in infrastructureSpec.spec of the set's template, or under the host's infrastructure"
+    if kind != REMOTE_MACHINE:
+        return f"Its infrastructureSpec is a {kind}, and only a {REMOTE_MACHINE} is prepared. Leave it out with --only."
+    if not text_at(remote, "address"):
+        return "It has no address. Write it under the host's infrastructure."
+    if not isinstance(remote.get("port", _SSH_PORT), int):
+        return f"Its port is not a number. Write it without quotes {where}."
+    if (user := remote.get("user", "root")) != _USER:
+        return f"The cluster would log in as {user}, but only {_USER} is prepared. Write 'user: {_USER}' {where}."
+    if remote.get("useSudo") is not True:
+        return f"The cluster would not become root on it. Write 'useSudo: true' {where}."
+    if not text_at(remote, "sshKeyRef", "name"):
+        return f"The cluster has no key for it. Write 'sshKeyRef: {{name: lab-ssh}}' {where}."
+    return ""
+
+
+def _named(word: str, hosts: Sequence[Host], file: str, *, undo: bool) -> list[Host]:
+    if found := [host for host in hosts if word in (host.title, host.name)]:
+        return found
+    address, port = _address_and_port(word)
+    at_address = [host for host in hosts if host.address.lower() == address.lower()]
+    found = [host for host in at_address if port in (None, host.port or _SSH_PORT)]
+    # Behind a router that forwards ports, the address alone does not say which server is meant.
+    if len(ports := {host.port or _SSH_PORT for host in found}) > 1:
+        raise ConfigError(f"{file} has {len(ports)} servers at {word}; add the port, as in {word}:{min(ports)}")
+    if found:
+        return found
+    if undo and address:
+        return [Host(title=address if port is None else f"{address}/{port}", address=address, port=port)]
+    raise ConfigError(f"{word} is no host of {file}, which has: {listed([host.title for host in hosts]) or 'none'}")
+
+
+def _address_and_port(word: str) -> tuple[str, int | None]:
+    for pattern in _ADDRESS_AND_PORT:
+        if match := pattern.fullmatch(word):
+            return match[1], int(match[2]) if match[2] else None
+    return "", None
+
+
+def _each_server_once(hosts: Iterable[Host], *, undo: bool) -> Iterator[Host]:
+    """Two runs on one server would lock each other out."""
+    firsts: dict[tuple[str, int], Host] = {}
+    for host in {host.title: host for host in hosts}.values():
+        if host.refusal and not undo:
+            yield host
+        elif (first := firsts.setdefault((host.address.lower(), host.port or _SSH_PORT), host)) is host:
+            yield replace(host, refusal="")
+        elif host != first and not (undo and host.name == first.name):
+            remedy = "Correct the list, or choose one of them with --only."
+            yield replace(host, refusal=f"It has the address and port of {first.title}. {remedy}")

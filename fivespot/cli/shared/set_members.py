@@ -1,0 +1,48 @@
+"""Expands a ScheduledMachineSet of a file into one ScheduledMachine for each host, as its controller would."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator
+from functools import cache
+from itertools import islice
+from typing import Any, Final
+
+from fivespot.api import InvalidObject, names, scheduledmachine, scheduledmachineset, validate
+from fivespot.api.scheduledmachineset import ScheduledMachineSetSpec
+from fivespot.controllers.scheduledmachineset import expand, read_set
+from fivespot.forecast.spec_fields import unknown_fields
+from fivespot.lending.status import text_at
+from fivespot.runtime import ConfigError
+
+Json = dict[str, Any]
+
+_NAMED: Final = 5
+
+
+def check_fields(body: Json) -> None:
+    """Refuse what kubectl would: without a misspelt field, the object means something else."""
+    module = {names.KIND: scheduledmachine, names.SET_KIND: scheduledmachineset}.get(body["kind"])
+    for version in _versions(module.definition) if module is not None else ():
+        if body.get("apiVersion") == f"{names.GROUP}/{version['name']}":
+            schema = version["schema"]["openAPIV3Schema"]["properties"]["spec"]
+            if unknown := list(islice(unknown_fields(body.get("spec"), schema), _NAMED)):
+                raise ConfigError(f"{body['kind']}/{text_at(body, 'metadata', 'name')}: {'; '.join(unknown)}")
+
+
+@cache
+def _versions(definition: Callable[[], Json]) -> list[Json]:
+    return list(definition()["spec"]["versions"])
+
+
+def members_of(body: Json) -> Iterator[Json]:
+    """Yield the manifests. Raises :class:`ConfigError` if the set is invalid."""
+    name = text_at(body, "metadata", "name")
+    try:
+        validate(ScheduledMachineSetSpec, body.get("spec"))
+    except InvalidObject as error:
+        raise ConfigError(f"{names.SET_KIND}/{name}: {error}") from None
+    spec = read_set(name, body["spec"])
+    for host in spec.hosts.values():
+        member = expand(spec, host)
+        member["metadata"]["namespace"] = text_at(body, "metadata", "namespace")
+        yield member

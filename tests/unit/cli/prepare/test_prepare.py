@@ -1,0 +1,218 @@
+"""Which servers and which key ``fivespot prepare`` gives the playbook. tests/unit/servers runs the real Ansible."""
+
+import base64
+import json
+import os
+import shutil
+import subprocess
+from pathlib import Path
+
+import pytest
+import yaml
+
+from fivespot.cli.shared.cluster import flags
+from fivespot.runtime import ConfigError, FivespotError
+from fivespot.runtime.resources import SECRETS
+from support.apt_repository import write_file
+from support.guide import LAB
+
+pytestmark = pytest.mark.skipif(not shutil.which("ssh-keygen"), reason="needs ssh-keygen")
+
+ANSIBLE = """#!/bin/sh
+cp "$FIVESPOT_PREPARE_PLAN" plan.json
+printf '%s\\n' "$@" >arguments
+[ ! -e fails ]
+"""
+
+
+@pytest.fixture(autouse=True)
+def folder(tmp_path, monkeypatch):
+    write_file(tmp_path / "bin/ansible-playbook", ANSIBLE)
+    monkeypatch.setenv("PATH", f"{tmp_path / 'bin'}{os.pathsep}{os.environ['PATH']}")
+    monkeypatch.chdir(tmp_path)
+    write_sets(machine_set(host("lab-1", 41), host("lab-2", 42)))
+
+
+def host(name, number, **infrastructure):
+    return {"name": name, "infrastructure": {"address": f"192.0.2.{number}", **infrastructure}}
+
+
+def machine_set(*hosts, **metadata):
+    _, body = yaml.safe_load_all(LAB)
+    return {**body, "metadata": {"name": "lab", **metadata}, "spec": {**body["spec"], "hosts": list(hosts)}}
+
+
+def write_sets(*sets):
+    Path("lab.yaml").write_text(yaml.safe_dump_all(sets))
+
+
+def planned(rig, options=""):
+    assert rig.run(f"prepare lab.yaml {options}").exit_code == 0
+    return {each["title"]: each for each in json.loads(Path("plan.json").read_text())["hosts"]}
+
+
+def new_key(name, passphrase=""):
+    subprocess.run(["ssh-keygen", "-q", "-t", "ed25519", "-N", passphrase, "-f", name], check=True)
+    return public(name)
+
+
+def public(name):
+    return Path(f"{name}.pub").read_text().split()[1]
+
+
+def store(rig, options=""):
+    [secret] = yaml.safe_load_all(rig.run(f"prepare lab.yaml --print-secret {options}").stdout)
+    stored = rig.of(SECRETS, "lab-ssh")
+    if stored.find() is not None:
+        stored.delete()
+    rig.do(rig.client.create(SECRETS, {**secret, "metadata": {**secret["metadata"], "namespace": rig.namespace}}))
+    return secret
+
+
+def disconnect(monkeypatch):
+    def refuse(*_, **__):
+        raise ConfigError("the cluster is down")
+
+    monkeypatch.setattr(flags.ClusterFlags, "run", refuse)
+
+
+def test_the_first_run_makes_the_key_that_the_secret_then_has(rig):
+    assert "--print-secret" in rig.run("prepare lab.yaml").stdout
+    made = Path("lab-key").read_bytes()
+    assert Path("lab-key").stat().st_mode & 0o077 == 0
+    secret = store(rig)
+    assert base64.b64decode(secret["data"]["value"]) == made
+    assert secret["metadata"] == {"name": "lab-ssh", "labels": {"clusterctl.cluster.x-k8s.io/move": ""}}
+    assert "--print-secret" not in rig.run("prepare lab.yaml").stdout
+    assert (public("lab-key") in planned(rig)["lab-1"]["options"], Path("lab-key").read_bytes()) == (True, made)
+
+
+@pytest.mark.parametrize("options", ["--check", "--undo", "--undo --check"])
+def test_a_preview_or_an_undo_makes_no_key(rig, options):
+    assert set(planned(rig, options)) == {"lab-1", "lab-2"}
+    assert not list(Path().glob("lab-key*"))
+    assert ("--check" in Path("arguments").read_text().split()) == ("--check" in options)
+
+
+@pytest.mark.parametrize("has_another", [False, True])
+def test_servers_get_the_key_that_the_cluster_has(rig, has_another):
+    key = new_key("first")
+    secret = store(rig, "--key first")
+    if has_another:
+        new_key("lab-key")
+    entry = planned(rig)["lab-1"]
+    assert (key in entry["options"], Path("lab-key").exists()) == (True, has_another)
+    assert not Path(entry["login_key"]).exists()
+    assert store(rig) == secret
+    assert "ssh-keygen" in rig.refusal("prepare lab.yaml --key misspelt")
+
+
+def test_no_key_is_made_while_its_secret_may_exist(rig, monkeypatch):
+    disconnect(monkeypatch)
+    assert "preparation.yaml" in rig.refusal("prepare lab.yaml")
+    Path("preparation.yaml").write_text("kubernetes: 1.34")
+    assert "ssh-keygen" in rig.refusal("prepare lab.yaml")
+    assert not Path("lab-key").exists()
+    assert planned(rig, "--undo")
+    assert new_key("lab-key") in planned(rig)["lab-1"]["options"]
+
+
+def test_a_key_is_removed_only_after_the_cluster_has_another(rig):
+    store(rig)
+    new = new_key("new-key")
+    assert new in planned(rig, "--key new-key")["lab-1"]["options"]
+    assert "lab-ssh" in rig.refusal("prepare lab.yaml --key new-key --remove-key lab-key.pub")
+    store(rig, "--key new-key")
+    options = planned(rig, "--remove-key lab-key.pub")["lab-1"]["options"]
+    assert f"{new}' --remove-key 'ssh-ed25519 {public('lab-key')}'" in options
+
+
+@pytest.mark.parametrize("fault", ["passphrase", "not the public key", "missing"])
+def test_a_key_that_the_cluster_cannot_use_is_not_printed(rig, fault):
+    new_key("lab-key", "open sesame" if fault == "passphrase" else "")
+    new_key("other")
+    if fault == "not the public key":
+        Path("other").replace("lab-key")
+    elif fault == "missing":
+        Path("lab-key").unlink()
+    assert fault in rig.refusal("prepare lab.yaml --print-secret")
+
+
+def test_each_secret_is_printed_for_the_namespace_of_its_set(rig):
+    write_sets(machine_set(host("lab-1", 41)), machine_set(host("lab-1", 42), namespace="annex"))
+    printed = yaml.safe_load_all(rig.run("prepare lab.yaml --print-secret -n lending").stdout)
+    assert [each["metadata"]["namespace"] for each in printed] == ["lending", "annex"]
+    assert not Path("plan.json").exists()
+
+
+@pytest.mark.parametrize(
+    ("fields", "naming"),
+    [
+        ({"user": "root"}, "user: lending"),
+        ({"user": None}, "as root"),
+        ({"useSudo": False}, "useSudo"),
+        ({"sshKeyRef": None}, "sshKeyRef"),
+        ({"address": None}, "address"),
+        ({"address": "192.0.2.41"}, "lab-1"),
+    ],
+)
+def test_a_host_that_the_cluster_could_not_use_is_refused_alone(rig, fields, naming):
+    write_sets(machine_set(host("lab-1", 41), host("lab-2", 42, **fields)))
+    hosts = planned(rig)
+    assert (hosts["lab-1"]["refusal"], naming in hosts["lab-2"]["refusal"]) == ("", True)
+    assert planned(rig, "--undo --only lab-2")["lab-2"]["refusal"] == ""
+
+
+def test_a_server_that_two_sets_list_alike_is_prepared_once(rig):
+    write_sets(machine_set(host("lab-1", 41)), machine_set(host("lab-1", 41), name="days"))
+    assert [each["refusal"] for each in planned(rig).values()] == [""]
+
+
+@pytest.mark.parametrize(
+    ("only", "chosen"),
+    [
+        ("lab-2,lab-1 --only lab-2", [("192.0.2.42", 2201, True), ("192.0.2.41", None, True)]),
+        ("192.0.2.41", [("192.0.2.41", None, True)]),
+        ("192.0.2.42:2202", [("192.0.2.42", 2202, True)]),
+        ("192.0.2.42:2203", [("192.0.2.42", 2203, False)]),
+        ("old.example.com", [("old.example.com", None, False)]),
+        ("2001:db8::7,[2001:db8::8]:2222", [("2001:db8::7", None, False), ("2001:db8::8", 2222, False)]),
+    ],
+)
+def test_an_undo_takes_names_and_addresses_and_checks_the_name_of_a_listed_host(rig, only, chosen):
+    write_sets(machine_set(host("lab-1", 41), host("lab-2", 42, port=2201), host("lab-3", 42, port=2202)))
+    hosts = planned(rig, f"--undo --only {only}").values()
+    assert [(each["address"], each.get("port"), "--any-name" not in each["options"]) for each in hosts] == chosen
+    assert "port" in rig.refusal("prepare lab.yaml --undo --only 192.0.2.42")
+
+
+def test_the_last_host_is_undone_after_it_has_left(rig):
+    write_sets(machine_set())
+    assert list(planned(rig, "--undo --only 192.0.2.41")) == ["192.0.2.41"]
+    assert "lab.yaml" in rig.refusal("prepare lab.yaml --undo")
+
+
+@pytest.mark.parametrize(
+    ("setting", "options", "naming"),
+    [
+        ("", "--only 192.0.2.9", "lab-1, lab-2"),
+        ("", "--undo --only ''", "--only"),
+        ("", "--undo lab-1", "--only"),
+        ("", "--undo --print-secret", "--undo"),
+        ("network: 10.0.0.0/8", "", "networks"),
+        ("key_from: [192.0.2.1/24]", "", "key_from[0]"),
+        ("kubernetes: 1.40", "", "v1.34"),
+        ("- networks", "", "mapping"),
+    ],
+)
+def test_wrong_input_stops_everything(rig, setting, options, naming):
+    Path("preparation.yaml").write_text(setting)
+    assert naming in rig.refusal(f"prepare lab.yaml {options}")
+    assert (Path("plan.json").exists(), Path("lab-key").exists()) == (False, False)
+
+
+def test_options_reach_ansible_and_its_failure_is_the_commands(rig):
+    Path("fails").touch()
+    with pytest.raises(FivespotError):
+        rig.run("prepare lab.yaml -K -u ana -- --forks 3")
+    assert Path("arguments").read_text().split()[1:] == ["--ask-become-pass", "--user=ana", "--forks", "3"]
