@@ -94,7 +94,8 @@ lint:
     ruff format --check .
     @command -v shellcheck >/dev/null || { echo "shellcheck has no wheel for this machine; install it, as with apt-get install shellcheck" >&2; exit 1; }
     shellcheck --external-sources --check-sourced fivespot/guard/host/fivespot-host
-    shellcheck servers/prepare-server tests/unit/servers/programs/*
+    shellcheck --external-sources --check-sourced servers/prepare-server servers/pack $(grep -rl '^#!' servers/files) tests/unit/servers/programs/*
+    grep -rh '^Exec.*sh -c' servers/files | cut -d "'" -f 2 | shellcheck --shell=sh -
     shellcheck --external-sources $(grep -rl '^#!/bin/sh' tools/testhosts/files tools/testservers/files) tools/testhosts/files/*.sh tools/testguest/files/init
     lint-imports --no-cache
     mypy fivespot tools benchmarks examples hatch_build.py

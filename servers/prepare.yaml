@@ -77,6 +77,13 @@
           ansible.builtin.fail:
             msg: kubectl does not reach the cluster. Repair that, or write its version under kubernetes in preparation.yaml.
 
+    # Ansible removes this folder when it ends.
+    - name: Pack the script into one file
+      vars:
+        file: "{{ lookup('config', 'DEFAULT_LOCAL_TMP') }}/prepare-server"
+      ansible.builtin.set_fact:
+        packed: "{{ lookup('pipe', 'sh ' ~ (playbook_dir ~ '/pack') | quote ~ ' >' ~ file | quote) }}{{ file }}"
+
     - name: Add each host
       loop: "{{ plan.hosts }}"
       loop_control: {label: "{{ item.title }}"}
@@ -90,7 +97,7 @@
         login_key: "{{ item.login_key }}"
         port_is_listed: "{{ 'port' in item }}"
         login_wanted: "{{ plan.check_login }}"
-        script_arguments: "{{ step }} {{ item.options }} --kubernetes {{ version | default('') | quote }}"
+        script_line: "{{ packed | quote }} {{ step }} {{ item.options }} --kubernetes {{ version | default('') | quote }}"
 
 - name: Run prepare-server
   hosts: fivespot_chosen
@@ -112,7 +119,7 @@
 
     - name: Run it on each server, which can take a few minutes
       ansible.builtin.script:
-        cmd: prepare-server {{ script_arguments }}
+        cmd: "{{ script_line }}"
         executable: /bin/sh
       # In Ansible's check mode, the script has a command that changes nothing.
       check_mode: false

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import subprocess
 from pathlib import Path
 from typing import Any, Final
 
@@ -22,6 +23,11 @@ def read_record(release: str, name: str) -> Json:
     """Return one record of a release, such as ``python`` or ``stored``."""
     record: Json = json.loads((RECORDS / release / f"{name}.json").read_text())
     return record
+
+
+def packed_preparation() -> str:
+    """Return this checkout's ``prepare-server`` as the one file that a server gets."""
+    return subprocess.check_output(["sh", REPOSITORY / "servers/pack"], text=True)
 
 
 def read_manual(checkout: Path) -> str:

@@ -10,7 +10,19 @@ import structlog
 
 from fivespot import __version__
 
-from . import LAST_RELEASE, RECORDS, REPOSITORY, Json, operations, programs, python, read_manual, schemas, stored
+from . import (
+    LAST_RELEASE,
+    RECORDS,
+    REPOSITORY,
+    Json,
+    operations,
+    packed_preparation,
+    programs,
+    python,
+    read_manual,
+    schemas,
+    stored,
+)
 from .courses import COURSES
 
 
@@ -46,11 +58,10 @@ def _documented_interface() -> dict[str, Json]:
 
 
 def _stored_data() -> dict[str, Json]:
-    script = REPOSITORY / "servers" / "prepare-server"
     return {
         "stored": stored.record(REPOSITORY),
         **{name: course(REPOSITORY).record() for name, course in COURSES.items()},
-        "preparation": {script.name: script.read_text()},
+        "preparation": {"prepare-server": packed_preparation()},
     }
 
 

@@ -67,7 +67,7 @@ def _validation_messages(schema: object) -> Iterator[str]:
 
 
 def _script_refusals() -> list[tuple[str, str]]:
-    script = (ROOT / "servers" / "prepare-server").read_text(encoding="utf-8")
+    script = "".join(part.read_text(encoding="utf-8") for part in sorted(ROOT.glob("servers/parts/*.sh")))
     # Substitutions nest and contain quotes, so they go first, from the inside out.
     while _SUBSTITUTION.search(script):
         script = _SUBSTITUTION.sub(UNKNOWN, script)

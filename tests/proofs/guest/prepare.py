@@ -11,11 +11,10 @@ from pathlib import Path
 
 from e2e.nights.lending import HOUR
 from e2e.nights.night import Outcome
-from proofs.proof import REPORTS, REPOSITORY, Budget, Result
+from proofs.proof import REPORTS, Budget, Result
 from release.programs import require, run
 from support import apt_repository
 from support.apt_repository import Package, make_repository
-from support.guide import HELLO
 from testguest import prepare as prepare_image
 from testguest import unavailable
 from testhosts import IMAGE, NAMESPACE
@@ -99,8 +98,6 @@ class Preparation:
             self.by_the_playbook,
             self.a_job,
             self.undoing,
-            self.by_hand_and_undone_without_a_record,
-            self.by_hand_and_then_by_the_playbook,
         )
 
     def the_owners_server(self) -> list[str]:
@@ -154,21 +151,6 @@ class Preparation:
         assert not self._run("ctr -n k8s.io images ls -q")
         return ["/etc, users, packages and firewall rules are as before, and nothing of the owner's has restarted"]
 
-    def by_hand_and_undone_without_a_record(self) -> list[str]:
-        self._prepare_by_hand()
-        return self.undoing()
-
-    def by_hand_and_then_by_the_playbook(self) -> list[str]:
-        self._prepare_by_hand()
-        self._admin.prepare()
-        hello = HELLO.replace("busybox:1.37", IMAGE)
-        self._lender.cluster.plane.kubectl("apply", f"--namespace={NAMESPACE}", "-f", "-", stdin=hello)
-        self._lend()
-        self._hand_back()
-        # The record of such a server cannot tell the cluster's images from the owner's.
-        self._run("ctr -n k8s.io images ls -q | xargs ctr -n k8s.io images rm --sync")
-        return ["the Job prints hello", *self.undoing()]
-
     def _copy_repository(self) -> None:
         version = json.loads(self._run(f"{_ASIDE}/kubeadm version -o json"))["clientVersion"]["gitVersion"]
         unit = self._run(f"cat {_ASIDE}/kubelet.service {_ASIDE}/kubelet.service.d/*")
@@ -188,19 +170,6 @@ class Preparation:
         make_repository(folder, packages)
         run("tar", "--create", "--gzip", f"--file={archive}", f"--directory={folder.parent}", folder.name)
         self._run(f"echo {base64.b64encode(archive.read_bytes()).decode()} | base64 -d | tar -xz -C /srv")
-
-    def _prepare_by_hand(self) -> None:
-        """The guest reaches no mirror of Debian, which apt reports and passes over."""
-        keyring = "/etc/apt/keyrings/kubernetes-apt-keyring.gpg"
-        commands = (REPOSITORY / "tests/support/preparation_by_hand.sh").read_text().replace("'ana ", "'owner ")
-        script = base64.b64encode(commands.encode()).decode()
-        self._run(
-            f"sed -e '1,/^$/d' -e '/^=/,$d' {_PACKAGES}/Release.key | base64 -d >{keyring}\n"
-            f"echo 'deb [signed-by={keyring}] file:{_PACKAGES}/ /' >/etc/apt/sources.list.d/kubernetes.list\n"
-            f"echo '{(self._admin.home / 'lab-key.pub').read_text().strip()}' >lab-key.pub\n"
-            f"echo {script} | base64 -d >/run/by-hand; sh -e /run/by-hand </dev/null\n"
-            "dpkg --status kubelet"
-        )
 
     def _lend(self) -> None:
         """In a real cluster, Flannel's Pod writes the network's configuration."""

@@ -5,6 +5,7 @@ from __future__ import annotations
 import shutil
 from pathlib import Path
 
+from compat import packed_preparation
 from controlplane.build import say_to_stderr
 from proofs.proof import REPOSITORY
 from support.apt_repository import Package, make_repository, write_file
@@ -42,7 +43,7 @@ def make_supplies(folder: Path) -> dict[str, Path]:
     make_repository(folder / "current" / EARLIER_MINOR / "deb", _packages(f"{EARLIER_MINOR[1:]}.0", earlier))
     for release in PREPARING_RELEASES:
         write_file(folder / release / "prepare-server", preparation_script(release))
-    shutil.copy(REPOSITORY / "servers/prepare-server", folder)
+    write_file(folder / "prepare-server", packed_preparation())
     containerd = build_containerd(CONTAINERD_2, say_to_stderr)[0].parent
     return {"supplies": folder, "programs": host_programs(), "containerd": containerd}
 

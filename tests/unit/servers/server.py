@@ -237,7 +237,7 @@ class Server:
         self.write("/etc/apt/sources.list.d/updates.list", f"deb [trusted=yes] file:{self._controls / 'updates'} /\n")
 
     def prepare_by_hand(self) -> None:
-        """Follow the manual of 0.8.0."""
+        """Follow the manual of 0.8.0. The releases up to 0.11.0 have made records of such servers."""
         key = "/etc/apt/keyrings/kubernetes-apt-keyring.gpg"
         self.write(key)
         self.write("/etc/apt/sources.list.d/kubernetes.list", f"deb [trusted=yes] {self.repository}/ /\n")

@@ -2,6 +2,7 @@
 
 import pytest
 
+from compat import packed_preparation
 from support.apt_repository import Package
 
 from .server import CONFIG, HOME, KEY, OWNERS_RULE, RECORD, SSHD_CONFIG, kubernetes_packages
@@ -200,8 +201,11 @@ def test_the_host_id_is_recorded_replaced_and_kept_if_it_is_left_out(server):
         assert server.read(f"{RECORD}/host-id") == f"{recorded}\n"
 
 
-def test_a_server_that_was_prepared_by_hand_gets_only_a_record(server):
-    server.prepare_by_hand()
-    before = server.state()
-    server.succeed("apply", "--workstation=ana")
-    assert {path: each for path, each in server.state().items() if not path.startswith(RECORD)} == before
+def test_the_packed_script_does_what_its_folder_does(new_server, tmp_path):
+    servers = new_server(), new_server()
+    servers[1].script = tmp_path / "packed"
+    servers[1].script.write_text(packed_preparation())
+    for server in servers:
+        server.write("/run/addresses", "2: eno1 inet 192.0.2.41/24\n")
+        server.succeed("apply", "--workstation=ana")
+    assert servers[0].state("/etc", "/usr/local", RECORD) == servers[1].state("/etc", "/usr/local", RECORD)

@@ -54,10 +54,10 @@ def test_half_an_apply_is_undone(new_server, first):
 
 
 @pytest.mark.parametrize("first", FIRST_MOMENTS)
-def test_undo_is_completed_also_without_a_record(new_server, first):
+def test_undo_is_completed_also_if_it_migrates_the_record(new_server, first):
     whole = new_server()
-    whole.prepare_by_hand()
+    whole.prepare_as("0.9.0", WORKSTATION)
     whole.succeed("undo")
-    for server in killed_servers(new_server, first, "undo", lambda server: server.prepare_by_hand()):
+    for server in killed_servers(new_server, first, "undo", lambda server: server.prepare_as("0.9.0", WORKSTATION)):
         server.succeed("undo")
         assert outcome(server) == outcome(whole)

@@ -42,6 +42,31 @@ def test_a_server_that_a_release_prepared_is_accepted_upgraded_and_restored(serv
     assert (server.state(*RESTORED), server.read("/run/firewalld")) == before
 
 
+@pytest.mark.parametrize("release", ends_then_long(PREPARING_RELEASES))
+def test_a_record_is_migrated_only_by_a_run_that_may_change_the_server(server, release):
+    before = server.state(*RESTORED)
+    server.prepare_as(release)
+    stored = server.state(RECORD)
+    server.succeed("check")
+    server.succeed("check-undo")
+    assert server.state(RECORD) == stored
+    server.succeed("undo")
+    assert server.state(*RESTORED) == before
+
+
+def test_the_last_release_stops_before_it_drops_the_limit_of_a_key(server):
+    server.prepare_as("0.11.0")
+    server.succeed("apply", "--key-from=192.0.2.0/24")
+    assert server.prepare_as("0.11.0").code == 1
+    assert server.read(f"{HOME}/.ssh/authorized_keys").startswith("from=")
+
+
+def test_a_server_that_was_prepared_by_hand_and_has_no_record_is_left_alone(server):
+    server.prepare_by_hand()
+    server.refuses("apply", naming="the user lending")
+    server.refuses("undo", naming="a user lending", code=0)
+
+
 @pytest.mark.parametrize("completed", [False, True])
 @pytest.mark.parametrize("step", ["packages", "restart", "reload"])
 def test_a_step_that_0_9_0_has_left_pending_is_completed_or_undone(server, step, completed):
@@ -90,16 +115,16 @@ def test_a_user_whose_home_is_gone_gets_one_on_the_servers_own_disk(server):
     [
         (False, "0.9.0", ["job", "mine"]),
         (True, "0.10.0", ["job", "mine"]),
-        (True, None, ["job", "mine"]),
+        (True, "0.11.0", ["job", "mine"]),
         (False, "0.10.0", ["mine"]),
+        (False, "0.11.0", ["mine"]),
     ],
 )
 def test_images_stay_if_the_record_cannot_tell_them_from_the_owners(server, by_hand, release, left):
     server.write("/var/lib/containerd/images/mine")
     if by_hand:
         server.prepare_by_hand()
-    if release:
-        server.prepare_as(release)
+    assert server.prepare_as(release).code == 0
     server.lend()
     server.hand_back()
     server.succeed("apply")
@@ -107,9 +132,9 @@ def test_images_stay_if_the_record_cannot_tell_them_from_the_owners(server, by_h
     assert server.shell("ctr --namespace k8s.io images list --quiet").split() == left
 
 
-@pytest.mark.parametrize("line", ["version 4", "kernel-argument quiet"])
+@pytest.mark.parametrize("line", ["version 5", "kernel-argument quiet"])
 def test_a_record_of_a_later_release_is_refused(server, line):
     server.succeed("apply")
-    server.write(f"{RECORD}/changes", f"{server.read(f'{RECORD}/changes')}{line}\n")
+    server.write(f"{RECORD}/changes", f"{line}\n{server.read(f'{RECORD}/changes')}")
     for command in ("apply", "undo"):
         server.refuses(command, naming=line)

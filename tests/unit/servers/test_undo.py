@@ -19,6 +19,7 @@ def test_a_server_that_was_lent_is_as_before(server, ways):
     before = server.state(*RESTORED)
     if "hand" in ways:
         server.prepare_by_hand()
+        server.prepare_as("0.9.0")
     if "script" in ways:
         server.succeed("apply", "--workstation=ana", "--network=192.0.2.0/24", "--network=198.51.100.7/32")
     server.lend()
@@ -49,7 +50,10 @@ def test_the_first_record_outlasts_later_runs(server):
 
 @pytest.mark.parametrize("by_hand", [False, True])
 def test_what_the_owner_has_changed_since_stays_and_is_named(server, by_hand):
-    server.prepare_by_hand() if by_hand else server.succeed("apply", "--workstation=ana")
+    if by_hand:
+        server.prepare_by_hand()
+        server.prepare_as("0.11.0")
+    server.succeed("apply", "--workstation=ana")
     edited = f'root = "/data"\n{server.read(CONFIG)}'
     server.write(CONFIG, edited)
     server.write("/etc/systemd/system/kubelet.service.d/proxy.conf")
@@ -106,15 +110,6 @@ def test_firewalld_gets_its_rules_at_once_and_for_later_and_keeps_the_owners(ser
     wanted = "".join([ssh, *added, "trusted source 10.244.0.0/16\n"])
     assert (server.read("/run/firewalld"), server.read("/etc/firewalld/entries")) == (wanted, wanted)
     server.succeed("undo")
-    assert (server.read("/run/firewalld"), server.read("/etc/firewalld/entries")) == (ssh, ssh)
-
-
-def test_without_a_record_firewalld_keeps_the_rule_for_ssh(server):
-    server.prepare_by_hand()
-    rule = "public rich-rule rule family=ipv4 source address=192.0.2.0/24 port port={} protocol={} accept\n"
-    ssh = rule.format(22, "tcp")
-    server.use_firewalld(f"{ssh}{rule.format(10250, 'tcp')}{rule.format(8472, 'udp')}trusted source 10.244.0.0/16\n")
-    server.succeed("undo", POD_RANGE)
     assert (server.read("/run/firewalld"), server.read("/etc/firewalld/entries")) == (ssh, ssh)
 
 

@@ -90,6 +90,6 @@ def test_the_environment_is_made_again_if_its_interpreter_has_changed(checkout, 
 
 
 def test_git_for_windows_checks_scripts_and_data_out_unchanged(tmp_path):
-    names = ["dev", "justfile", "Containerfile", "servers/prepare-server", "tools/release/rootfs.sh", "README.md"]
+    names = ["dev", "justfile", "Containerfile", "servers/parts/apply.sh", "tools/release/rootfs.sh", "README.md"]
     git("-c", "core.autocrlf=true", "checkout-index", f"--prefix={tmp_path}/", *names)
     assert not [name for name in names if b"\r" in (tmp_path / name).read_bytes()]
