@@ -77,13 +77,6 @@
           ansible.builtin.fail:
             msg: kubectl does not reach the cluster. Repair that, or write its version under kubernetes in preparation.yaml.
 
-    # Ansible removes this folder when it ends.
-    - name: Pack the script into one file
-      vars:
-        file: "{{ lookup('config', 'DEFAULT_LOCAL_TMP') }}/prepare-server"
-      ansible.builtin.set_fact:
-        packed: "{{ lookup('pipe', 'sh ' ~ (playbook_dir ~ '/pack') | quote ~ ' >' ~ file | quote) }}{{ file }}"
-
     - name: Add each host
       loop: "{{ plan.hosts }}"
       loop_control: {label: "{{ item.title }}"}
@@ -97,7 +90,7 @@
         login_key: "{{ item.login_key }}"
         port_is_listed: "{{ 'port' in item }}"
         login_wanted: "{{ plan.check_login }}"
-        script_line: "{{ packed | quote }} {{ step }} {{ item.options }} --kubernetes {{ version | default('') | quote }}"
+        script_arguments: "{{ step }} {{ item.options }} --kubernetes {{ version | default('') | quote }}"
 
 - name: Run prepare-server
   hosts: fivespot_chosen
@@ -118,8 +111,13 @@
       when: refusal != ''
 
     - name: Run it on each server, which can take a few minutes
+      vars:
+        # Ansible removes this folder, in newer releases already at the end of the task.
+        pack: >-
+          file={{ lookup('config', 'DEFAULT_LOCAL_TMP') | quote }}/prepare-server.$$;
+          sh {{ playbook_dir | quote }}/pack >"$file" && echo "$file"
       ansible.builtin.script:
-        cmd: "{{ script_line }}"
+        cmd: "{{ lookup('pipe', pack) | quote }} {{ script_arguments }}"
         executable: /bin/sh
       # In Ansible's check mode, the script has a command that changes nothing.
       check_mode: false
@@ -192,7 +190,7 @@
                   The cluster's login as lending has failed, so the server does not count as prepared.
                   The login printed: {{ printed | trim | default('nothing', true) }}.
                   The server logged: {{ log.stdout_lines | default([]) | select | join('; ') | default('nothing', true) }}.
-                  docs/guides/prepare-a-server.md#if-the-login-fails has the usual causes.
+                  docs/reference/server.md#if-the-login-fails has the usual causes.
                   If only the cluster may log in as lending, or key_from leaves out your computer,
                   write 'check_login: false' in preparation.yaml.
 
