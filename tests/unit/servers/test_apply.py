@@ -64,7 +64,7 @@ def test_a_server_becomes_a_workstation_later_and_gets_another_owner_and_key(ser
     options = ["--keep-suspend"] if keep_suspend else []
     server.succeed("apply")
     server.succeed("apply", "--workstation=root", *options)
-    server.succeed("apply", "--workstation=ana", "--key=ssh-rsa AAAAB3\r\n", *options)
+    server.succeed("apply", "--workstation=ana", "--key=ssh-rsa AAAAB3\r\n", f"--remove-key={KEY}", *options)
     assert server.read("/etc/sudoers.d/take-back").startswith("ana ")
     assert server.read(f"{HOME}/.ssh/authorized_keys") == "ssh-rsa AAAAB3\n"
     assert server.path("/etc/systemd/system/sleep.target").is_symlink() != keep_suspend

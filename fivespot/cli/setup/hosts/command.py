@@ -143,9 +143,15 @@ def _advise_undo(
 ) -> None:
     """Name the command that takes the cluster's login away from the servers that have left the list."""
     staying = {"", *map(endpoint_of, continued), *map(endpoint_of, entries)}
-    if left := [endpoint.removesuffix(":22") for endpoint in by_endpoint(listed) if endpoint not in staying]:
+    if left := [_as_argument(endpoint) for endpoint in by_endpoint(listed) if endpoint not in staying]:
         command = shlex.join(["fivespot", "prepare", str(path), "--undo", "--only", ",".join(left)])
         warn(f"the cluster can still log in to a prepared server that has left; once it is back, run: {command}")
+
+
+def _as_argument(endpoint: str) -> str:
+    """Without brackets, the port of an IPv6 address would read as its last group."""
+    address, _, port = endpoint.rpartition(":")
+    return address if port == "22" else f"[{address}]:{port}" if ":" in address else endpoint
 
 
 def _some(hosts: Sequence[str]) -> str:

@@ -23,7 +23,7 @@ from fivespot.lending.status import text_at
 from fivespot.runtime import ConfigError, FivespotError, Key
 
 from .cluster_keys import KEY_FILE, choose_keys, former_key, read_stored, secret_manifest
-from .hosts import Host, choose, listed_hosts
+from .hosts import Host, choose, listed_hosts, usual_port
 from .plan import plan
 from .playbook import find_ansible, run_playbook
 from .settings import FILE as SETTINGS_FILE
@@ -92,10 +92,11 @@ def _read_hosts(file: str, only: Sequence[str], *, undo: bool) -> list[Host]:
     sets = [body for body in read_objects([file], warn) if body["kind"] == names.SET_KIND]
     for body in sets:
         check_fields(body)
-    hosts = choose(listed_hosts([member for body in sets for member in members_of(body)]), only, file, undo=undo)
+    listed = listed_hosts([member for body in sets for member in members_of(body)])
+    hosts = choose(listed, only, file, undo=undo, port=usual_port(sets))
     for host in hosts:
         if not host.name:
-            warn(f"{host.address} is not in {file}, so the undo concerns whichever server answers at that address")
+            warn(f"{host.endpoint} is not in {file}, so the undo concerns whichever server answers there")
     return hosts
 
 

@@ -36,8 +36,8 @@ class _Options(TypedDict):
     "--only",
     multiple=True,
     metavar="HOST,...",
-    help="Only these hosts, by name or address. With --undo, also the ADDRESS or ADDRESS:PORT of a server that has "
-    "left the list. Repeatable.",
+    help="Only these hosts, by name, ADDRESS or ADDRESS:PORT. With --undo, an address may be that of a server that "
+    "has left the list. Repeatable.",
 )
 @click.option("-u", "--user", metavar="LOGIN", help="Your login on the servers. Default: the one that ssh uses.")
 @click.option(

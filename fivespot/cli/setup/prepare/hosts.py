@@ -10,13 +10,13 @@ from typing import Any, Final
 
 from fivespot.api import names
 from fivespot.lending.child_kinds import REMOTE_MACHINE
-from fivespot.lending.status import mapping_at, text_at
+from fivespot.lending.servers import server_at
+from fivespot.lending.status import mapping_at, text_at, value_at
 from fivespot.runtime import ConfigError, Key
 from fivespot.views.wording import listed
 
 _USER: Final = "lending"
 _LOGIN_LABEL: Final = "workstation-login"
-_SSH_PORT: Final = 22
 _ADDRESS_AND_PORT: Final = (
     re.compile(r"(\w[\w.-]*)(?::(\d{1,5}))?", re.ASCII),
     re.compile(r"\[([0-9A-Fa-f:.]+)\](?::(\d{1,5}))?", re.ASCII),
@@ -45,6 +45,11 @@ class Host:
     secret: Key | None = None
     refusal: str = ""
 
+    @property
+    def endpoint(self) -> str:
+        """The address and the port in one spelling."""
+        return server.endpoint if (server := server_at(None, self.address, self.port)) else ""
+
 
 def listed_hosts(members: Sequence[Mapping[str, Any]]) -> list[Host]:
     """Describe the server of each ScheduledMachine. A name that several have is preceded by its set."""
@@ -56,15 +61,24 @@ def listed_hosts(members: Sequence[Mapping[str, Any]]) -> list[Host]:
     ]
 
 
-def choose(hosts: Sequence[Host], only: Sequence[str], file: str, *, undo: bool) -> list[Host]:
+def usual_port(sets: Iterable[Mapping[str, Any]]) -> int | None:
+    """Return the port that the templates of all sets have, if they have one."""
+    first, *others = [
+        value_at(body, "spec", "template", "spec", "infrastructureSpec", "spec", "port") for body in sets
+    ] or [None]
+    return first if isinstance(first, int) and all(port == first for port in others) else None
+
+
+def choose(hosts: Sequence[Host], only: Sequence[str], file: str, *, undo: bool, port: int | None) -> list[Host]:
     """Return the hosts that ``--only`` names, or all, and each server once.
 
+    :param port: of an address that is given without one.
     :raises ConfigError: there is none, or a word names no host.
     """
     words = [word.strip() for each in only for word in each.split(",") if word.strip()]
     if only and not words:
         raise ConfigError("--only names no host; leave it out to choose all")
-    chosen = [host for word in words for host in _named(word, hosts, file, undo=undo)] if words else hosts
+    chosen = [host for word in words for host in _named(word, hosts, file, port, undo=undo)] if words else hosts
     if not chosen:
         raise ConfigError(f"{file} has no ScheduledMachineSet with a host")
     return list(_each_server_once(chosen, undo=undo))
@@ -98,7 +112,7 @@ def _refusal(kind: str, remote: Mapping[str, Any]) -> str:
         return f"Its infrastructureSpec is a {kind}, and only a {REMOTE_MACHINE} is prepared. Leave it out with --only."
     if not text_at(remote, "address"):
         return "It has no address. Write it under the host's infrastructure."
-    if not isinstance(remote.get("port", _SSH_PORT), int):
+    if not isinstance(remote.get("port", 0), int):
         return f"Its port is not a number. Write it without quotes {where}."
     if (user := remote.get("user", "root")) != _USER:
         return f"The cluster would log in as {user}, but only {_USER} is prepared. Write 'user: {_USER}' {where}."
@@ -109,19 +123,17 @@ def _refusal(kind: str, remote: Mapping[str, Any]) -> str:
     return ""
 
 
-def _named(word: str, hosts: Sequence[Host], file: str, *, undo: bool) -> list[Host]:
+def _named(word: str, hosts: Sequence[Host], file: str, usual: int | None, *, undo: bool) -> list[Host]:
     if found := [host for host in hosts if word in (host.title, host.name)]:
         return found
     address, port = _address_and_port(word)
-    at_address = [host for host in hosts if host.address.lower() == address.lower()]
-    found = [host for host in at_address if port in (None, host.port or _SSH_PORT)]
-    # Behind a router that forwards ports, the address alone does not say which server is meant.
-    if len(ports := {host.port or _SSH_PORT for host in found}) > 1:
-        raise ConfigError(f"{file} has {len(ports)} servers at {word}; add the port, as in {word}:{min(ports)}")
-    if found:
-        return found
-    if undo and address:
-        return [Host(title=address if port is None else f"{address}/{port}", address=address, port=port)]
+    if address:
+        # Behind a router that forwards ports, the same address with another port is another server.
+        meant = Host(title=address if port is None else f"{address}/{port}", address=address, port=port or usual)
+        if found := [host for host in hosts if host.endpoint == meant.endpoint]:
+            return found
+        if undo:
+            return [meant]
     raise ConfigError(f"{word} is no host of {file}, which has: {listed([host.title for host in hosts]) or 'none'}")
 
 
@@ -134,11 +146,11 @@ def _address_and_port(word: str) -> tuple[str, int | None]:
 
 def _each_server_once(hosts: Iterable[Host], *, undo: bool) -> Iterator[Host]:
     """Two runs on one server would lock each other out."""
-    firsts: dict[tuple[str, int], Host] = {}
+    firsts: dict[str, Host] = {}
     for host in {host.title: host for host in hosts}.values():
         if host.refusal and not undo:
             yield host
-        elif (first := firsts.setdefault((host.address.lower(), host.port or _SSH_PORT), host)) is host:
+        elif (first := firsts.setdefault(host.endpoint, host)) is host:
             yield replace(host, refusal="")
         elif host != first and not (undo and host.name == first.name):
             remedy = "Correct the list, or choose one of them with --only."

@@ -3,6 +3,7 @@
 import base64
 import json
 import os
+import re
 import shutil
 import subprocess
 from pathlib import Path
@@ -175,6 +176,7 @@ def test_a_server_that_two_sets_list_alike_is_prepared_once(rig):
         ("192.0.2.41", [("192.0.2.41", None, True)]),
         ("192.0.2.42:2202", [("192.0.2.42", 2202, True)]),
         ("192.0.2.42:2203", [("192.0.2.42", 2203, False)]),
+        ("192.0.2.42", [("192.0.2.42", None, False)]),
         ("old.example.com", [("old.example.com", None, False)]),
         ("2001:db8::7,[2001:db8::8]:2222", [("2001:db8::7", None, False), ("2001:db8::8", 2222, False)]),
     ],
@@ -183,7 +185,17 @@ def test_an_undo_takes_names_and_addresses_and_checks_the_name_of_a_listed_host(
     write_sets(machine_set(host("lab-1", 41), host("lab-2", 42, port=2201), host("lab-3", 42, port=2202)))
     hosts = planned(rig, f"--undo --only {only}").values()
     assert [(each["address"], each.get("port"), "--any-name" not in each["options"]) for each in hosts] == chosen
-    assert "port" in rig.refusal("prepare lab.yaml --undo --only 192.0.2.42")
+
+
+def test_the_command_that_an_import_names_undoes_the_servers_that_have_left(rig):
+    hosts = [host("lab-1", 41), host("lab-2", 41, port=2202), host("lab-3", 43, address="2001:db8::7", port=2203)]
+    body = machine_set(*hosts)
+    body["spec"]["template"]["spec"]["infrastructureSpec"]["spec"]["port"] = 2222
+    write_sets(body)
+    Path("hosts.csv").write_text("name,IP,port\nlab-2,192.0.2.41,2202\n")
+    [command] = re.findall(r"fivespot prepare lab.yaml (.*)", rig.run("hosts hosts.csv --into lab.yaml").stderr)
+    undone = planned(rig, command).values()
+    assert [(each["address"], each["port"]) for each in undone] == [("192.0.2.41", 2222), ("2001:db8::7", 2203)]
 
 
 def test_the_last_host_is_undone_after_it_has_left(rig):
