@@ -239,7 +239,8 @@ def test_a_missing_key_or_version_is_named_and_stops_everything(checkout, missin
     checkout.list_host()
     write_file(checkout.home / "bin/kubectl", "#!/bin/sh\nexit 1\n")
     if missing == "key":
-        (checkout.home / "lab-key.pub").unlink()
+        for name in ("lab-key", "lab-key.pub"):
+            (checkout.home / name).unlink()
     code, hosts, output = checkout.play()
     *_, last_failure = re.findall(r"^fatal: .*", output, re.MULTILINE)
     assert (code, hosts, naming in last_failure) == (2, {}, True), output

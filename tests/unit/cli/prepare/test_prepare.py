@@ -193,7 +193,9 @@ def test_the_command_that_an_import_names_undoes_the_servers_that_have_left(rig)
     body["spec"]["template"]["spec"]["infrastructureSpec"]["spec"]["port"] = 2222
     write_sets(body)
     Path("hosts.csv").write_text("name,IP,port\nlab-2,192.0.2.41,2202\n")
-    [command] = re.findall(r"fivespot prepare lab.yaml (.*)", rig.run("hosts hosts.csv --into lab.yaml").stderr)
+    [command] = re.findall(
+        r"fivespot prepare lab.yaml (.*)", rig.run("hosts hosts.csv -c port=infrastructure.port --into lab.yaml").stderr
+    )
     undone = planned(rig, command).values()
     assert [(each["address"], each["port"]) for each in undone] == [("192.0.2.41", 2222), ("2001:db8::7", 2203)]
 
