@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Sequence
 from functools import cache
 from itertools import islice
 from typing import Any, Final
@@ -19,7 +19,14 @@ Json = dict[str, Any]
 _NAMED: Final = 5
 
 
-def check_fields(body: Json) -> None:
+def members_of(objects: Sequence[Json]) -> list[Json]:
+    """Return a ScheduledMachine for each host of the sets. :raises ConfigError: a set or a machine is invalid."""
+    for body in objects:
+        _check_fields(body)
+    return [member for body in objects if body["kind"] == names.SET_KIND for member in _members(body)]
+
+
+def _check_fields(body: Json) -> None:
     """Refuse what kubectl would: without a misspelt field, the object means something else."""
     module = {names.KIND: scheduledmachine, names.SET_KIND: scheduledmachineset}.get(body["kind"])
     for version in _versions(module.definition) if module is not None else ():
@@ -34,8 +41,7 @@ def _versions(definition: Callable[[], Json]) -> list[Json]:
     return list(definition()["spec"]["versions"])
 
 
-def members_of(body: Json) -> Iterator[Json]:
-    """Yield the manifests. Raises :class:`ConfigError` if the set is invalid."""
+def _members(body: Json) -> Iterator[Json]:
     name = text_at(body, "metadata", "name")
     try:
         validate(ScheduledMachineSetSpec, body.get("spec"))

@@ -9,12 +9,12 @@ from typing import Any, Final, NamedTuple
 
 from fivespot.api import Phase, Reason, names
 from fivespot.api.names import CapacityCondition, CapacityReason
-from fivespot.contract.late import HANDBACK_OVERDUE
+from fivespot.contract.late import HANDBACK_OVERDUE, HELD_PAST_CLOSE
 from fivespot.lending.causes import CauseKeys, grouped
 from fivespot.lending.health import OutOfDateReason
 from fivespot.lending.kinds import CAPACITIES, Children
 from fivespot.lending.pool_size import read_size
-from fivespot.lending.problems import REMARKS, Code, cannot_scale
+from fivespot.lending.problems import REMARKS, SCHEDULE_MISSING, Code, cannot_scale
 from fivespot.lending.status import HostNote
 from fivespot.runtime import ApiError, ConfigError, Object
 from fivespot.runtime.objects import rfc3339
@@ -31,7 +31,7 @@ from fivespot.views.related import LendingReader
 from fivespot.views.shown_problems import problem_line, problems_line
 from fivespot.views.summaries import LendingSummary, ScheduleSummary, health_json, summarize_machine
 from fivespot.views.urgency import Urgency
-from fivespot.views.wording import count, counted, natural, sentence, stable_word
+from fivespot.views.wording import count, counted, listed, natural, sentence, stable_word
 
 _NOTED_WAITS: Final = (Reason.WAITING_FOR_SERVER, Reason.SERVER_TAKEN_BACK)
 """The reasons in a set's ``status.trouble`` that already say why a host does not follow its schedule."""
@@ -150,7 +150,7 @@ async def explain_reported(reader: ClusterReader, subject: LendingSummary, now: 
     other_schedules = _hosts_by_own_schedule(subject, members)
     concerned = (member for member in subject.unhealthy_members if member.urgency.concerns_owner)
     whose = {member.name: member.whose for member in concerned if member.whose}
-    warning = _schedule_warning(subject, state.summary)
+    warnings = [*_schedule_warnings(subject, state.summary), *await _short_margins(members, lendings)]
     coming = tuple(_next_change(subject, state.summary, now)) if subject.kind is CAPACITIES else ()
     noted = {host for cause in causes if cause.reason in _NOTED_WAITS for host in cause.hosts}
     overruled = tuple(overruled_hosts(member for member in members if member.name not in noted))
@@ -162,7 +162,7 @@ async def explain_reported(reader: ClusterReader, subject: LendingSummary, now: 
         remedies,
         other_schedules,
         whose,
-        warning,
+        "; ".join(warnings),
         coming,
         removals,
         overruled,
@@ -170,15 +170,23 @@ async def explain_reported(reader: ClusterReader, subject: LendingSummary, now: 
     )
 
 
-def _schedule_warning(subject: LendingSummary, schedule: ScheduleSummary | None) -> str:
+def _schedule_warnings(subject: LendingSummary, schedule: ScheduleSummary | None) -> Iterator[str]:
     if schedule is None:
-        return ""
-    warnings = []
+        return
     if schedule.fault_below is not None and not subject.health.problem(Code.OUT_OF_DATE):
-        warnings.append(schedule.fault_below.message)
+        yield schedule.fault_below.message
     if schedule.warning_for_machines:
-        warnings.append(f"{subject.schedule.label}: {schedule.warning_for_machines}")
-    return "; ".join(warnings)
+        yield f"{subject.schedule.label}: {schedule.warning_for_machines}"
+
+
+async def _short_margins(members: list[LendingSummary], lendings: LendingReader) -> list[str]:
+    """Name the hosts that may outlast the margin before a market or a freeze, each by its own schedule."""
+    hosts: dict[str, list[str]] = {}
+    for member in members:
+        margin = (await lendings.related(member)).margin
+        if margin is not None and (shortfall := margin.shortfall(member.inputs.terms, in_set=True)):
+            hosts.setdefault(shortfall, []).append(member.name)
+    return [f"{listed(named)}: {shortfall}" for shortfall, named in hosts.items()]
 
 
 def _size(capacity: LendingSummary) -> str:
@@ -188,7 +196,7 @@ def _size(capacity: LendingSummary) -> str:
         counts = f"{target.in_use} in use" + ("" if target.ready is None else f" and {target.ready} ready")
     if capacity.health.problem(Code.OUT_OF_DATE):
         return f"had {counts} when its controller last reported" if counts else "has no current report"
-    if cannot_scale(capacity.status) or capacity.health.obstacle is not None:
+    if cannot_scale(capacity.status):
         return f"cannot scale its target, which has {counts}" if counts else "cannot scale its target"
     return f"has {counts}" if counts else "does not know how much of its target is in use"
 
@@ -235,10 +243,8 @@ def _remedies(subject: LendingSummary, schedule: ScheduleState, causes: list[Sha
     elif schedule.undecided or schedule_is_overdue:
         advice = f"see why the schedule {'has not changed' if schedule_is_overdue else 'gives no verdict'}"
         yield Remedy("ExplainSchedule", advice, f"fivespot why {subject.schedule}")
-    if health.first_problem is not None and health.first_problem.code is not Code.PEAK_UNRESOLVED:
-        yield from _target_remedies(subject)
-    if health.problem(Code.PEAK_UNRESOLVED):
-        yield Remedy("ListSchedules", "see the schedules of its peaks", f"fivespot tree -n {namespace}")
+    if subject.kind is CAPACITIES:
+        yield from _pool_remedies(subject)
     if causes and causes[0].reason != Reason.MEMBER_REFUSED:
         host = causes[0].hosts[0]
         yield Remedy("ExplainMachine", f"see what to do about {host}", f"fivespot why {namespace}/{host}")
@@ -246,6 +252,24 @@ def _remedies(subject: LendingSummary, schedule: ScheduleState, causes: list[Sha
         yield Remedy("ExplainMembers", "see all hosts", f"fivespot why -n {namespace} -l {names.LABEL_SET}={name}")
     if below and not below.is_cause:
         yield remedy_below(below)
+
+
+def _pool_remedies(capacity: LendingSummary) -> Iterator[Remedy]:
+    health, namespace = capacity.health, capacity.key.namespace
+    unresolved, late = health.problem(Code.NO_VERDICT), health.problem(Code.LATE)
+    if unresolved is not None and unresolved.reason in SCHEDULE_MISSING:
+        advice = "create its schedule, or correct spec.schedule; to see which there are"
+        yield Remedy("ListSchedules", advice, f"fivespot tree -n {namespace}")
+    is_held = late is not None and late.reason == HELD_PAST_CLOSE and not capacity.paused
+    if is_held:
+        command = f"fivespot override set {capacity.path} --off --until TIME"
+        yield Remedy("OverridePool", "to scale the pool down without its schedule until it is next needed", command)
+    problems = {each.code for each in health.needing_attention} - {Code.NO_VERDICT, Code.PEAK_UNRESOLVED}
+    if problems - {Code.OUT_OF_DATE, *[Code.LATE] * is_held}:
+        yield from _target_remedies(capacity)
+    if health.problem(Code.PEAK_UNRESOLVED):
+        advice = "repair the schedule of that peak, or remove the peak; to see the schedules"
+        yield Remedy("ListSchedules", advice, f"fivespot tree {capacity.path}")
 
 
 def _target_remedies(capacity: LendingSummary) -> Iterator[Remedy]:

@@ -7,7 +7,7 @@ from typing import Any
 
 from fivespot.api import names
 from fivespot.cli.shared.console import warn
-from fivespot.cli.shared.set_members import check_fields, members_of
+from fivespot.cli.shared.set_members import members_of
 from fivespot.forecast.schedules import Schedule, find_schedules
 from fivespot.lending.kinds import MACHINES
 from fivespot.lending.status import text_at
@@ -22,10 +22,8 @@ def with_members(objects: Sequence[Json]) -> list[Json]:
 
     :raises ConfigError: a set is invalid, a set or a machine has an unknown field, or no schedule is among the objects.
     """
-    for body in objects:
-        check_fields(body)
+    members = members_of(objects)
     sets = [body for body in objects if body["kind"] == names.SET_KIND]
-    members = [member for body in sets for member in members_of(body)]
     if sets and not find_schedules(objects):
         schedule = sets[0]["spec"]["template"]["spec"]["schedule"]
         raise ConfigError(

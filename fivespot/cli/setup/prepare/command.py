@@ -18,7 +18,7 @@ from fivespot.cli.shared.cluster.flags import ClusterFlags
 from fivespot.cli.shared.cluster.session import Session
 from fivespot.cli.shared.console import echo_json, warn
 from fivespot.cli.shared.documents import read_objects
-from fivespot.cli.shared.set_members import check_fields, members_of
+from fivespot.cli.shared.set_members import members_of
 from fivespot.lending.status import text_at
 from fivespot.runtime import ConfigError, FivespotError, Key
 
@@ -90,10 +90,7 @@ def _refuse_together(flag: str, given: bool, **others: object) -> None:
 
 def _read_hosts(file: str, only: Sequence[str], *, undo: bool) -> list[Host]:
     sets = [body for body in read_objects([file], warn) if body["kind"] == names.SET_KIND]
-    for body in sets:
-        check_fields(body)
-    listed = listed_hosts([member for body in sets for member in members_of(body)])
-    hosts = choose(listed, only, file, undo=undo, port=usual_port(sets))
+    hosts = choose(listed_hosts(members_of(sets)), only, file, undo=undo, port=usual_port(sets))
     for host in hosts:
         if not host.name:
             warn(f"{host.endpoint} is not in {file}, so the undo concerns whichever server answers there")
