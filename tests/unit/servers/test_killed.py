@@ -56,8 +56,8 @@ def test_half_an_apply_is_undone(new_server, first):
 @pytest.mark.parametrize("first", FIRST_MOMENTS)
 def test_undo_is_completed_also_if_it_migrates_the_record(new_server, first):
     whole = new_server()
-    whole.prepare_as("0.9.0", WORKSTATION)
+    whole.prepare_as("0.11.0", WORKSTATION)
     whole.succeed("undo")
-    for server in killed_servers(new_server, first, "undo", lambda server: server.prepare_as("0.9.0", WORKSTATION)):
+    for server in killed_servers(new_server, first, "undo", lambda server: server.prepare_as("0.11.0", WORKSTATION)):
         server.succeed("undo")
         assert outcome(server) == outcome(whole)
