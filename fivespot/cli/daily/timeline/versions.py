@@ -10,6 +10,7 @@ from typing import Any, Final, NamedTuple
 from fivespot.api import names
 from fivespot.cli.shared.cluster.session import Session
 from fivespot.cli.shared.override_manager import FIELD_MANAGER
+from fivespot.cli.shared.set_members import members_of
 from fivespot.lending.kinds import CAPACITIES, MACHINES, ScheduleId
 from fivespot.lending.status import items_at, mapping_at, text_at
 from fivespot.providers.changefreeze.feeds import CONFIG_MAPS
@@ -19,8 +20,6 @@ from fivespot.providers.references import Target, entries, targets_of
 from fivespot.runtime import ConfigError, ForbiddenError
 from fivespot.runtime.objects import field_writer, group_of
 from fivespot.views.reader import list_schedules
-
-from .sets import members_of
 
 Json = dict[str, Any]
 _Objects = Mapping[ScheduleId, Json]
