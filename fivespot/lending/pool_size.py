@@ -7,13 +7,16 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 from datetime import datetime
-from typing import Any, NamedTuple, Self
+from typing import TYPE_CHECKING, Any, NamedTuple, Self
 
 from fivespot.api.names import SizeCause
-from fivespot.api.scheduledcapacity import Range, ScheduledCapacitySpec
 from fivespot.contract import Reference
 
 from .status import read_instant, text_at, value_at
+
+if TYPE_CHECKING:
+    # The daily commands read a size, and start faster without pydantic.
+    from fivespot.api.scheduledcapacity import Range, ScheduledCapacitySpec
 
 
 class Size(NamedTuple):

@@ -9,6 +9,7 @@ from dataclasses import dataclass, field, replace
 from typing import Any, Final
 
 from fivespot.api import names
+from fivespot.cli.shared.workstation_login import LOGIN_LABEL, login_in_label
 from fivespot.lending.child_kinds import REMOTE_MACHINE
 from fivespot.lending.servers import server_at
 from fivespot.lending.status import mapping_at, text_at, value_at
@@ -16,7 +17,6 @@ from fivespot.runtime import ConfigError, Key
 from fivespot.views.wording import listed
 
 _USER: Final = "lending"
-_LOGIN_LABEL: Final = "workstation-login"
 _ADDRESS_AND_PORT: Final = (
     re.compile(r"(\w[\w.-]*)(?::(\d{1,5}))?", re.ASCII),
     re.compile(r"\[([0-9A-Fa-f:.]+)\](?::(\d{1,5}))?", re.ASCII),
@@ -100,7 +100,7 @@ def _host(member: Mapping[str, Any], title: str) -> Host:
         port=port if isinstance(port, int) else None,
         name=metadata["name"],
         host_id=text_at(member, "spec", "hostID"),
-        owner=text_at(metadata, "labels", _LOGIN_LABEL),
+        owner=login_in_label(text_at(metadata, "labels", LOGIN_LABEL)),
         secret=Key(metadata["namespace"], secret) if secret else None,
         refusal=_refusal(text_at(infrastructure, "kind"), remote),
     )
