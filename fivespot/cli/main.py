@@ -40,6 +40,7 @@ _SECTIONS = {
         "demo": "Watch machines come and go, on this computer alone.",
         "connect": "Write what Cluster API needs to lend to an existing cluster.",
         "doctor": "Check an installation, and say what to do about each fault.",
+        "rehearse": "Lend servers twice now, and check that they would work at night.",
         "test-message": "Send a test message to each destination of the messages.",
         "hosts": "Write the hosts of a ScheduledMachineSet from a CSV file.",
         "migrate": "Convert schedules of 5-Spot, kube-green or kube-downscaler.",

@@ -84,7 +84,7 @@ async def _list_if_allowed(session: Session, resource: Resource, namespace: str 
 
 
 def _own(kind: LendableKind, obj: Object, selector: Selector) -> Record | None:
-    if not selector.matches(obj.head.labels):
+    if names.LABEL_REHEARSAL in obj.head.labels or not selector.matches(obj.head.labels):
         return None
     body = obj.decode(truncate=True)
     status, schedule = Status(body.get("status")), kind.schedule_of(obj.key.namespace, body).label

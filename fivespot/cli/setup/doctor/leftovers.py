@@ -1,4 +1,4 @@
-"""Checks for objects that should be gone: orphans, and deletions that a finalizer holds up."""
+"""Checks for objects that should be gone: orphans, what a rehearsal has left, and deletions that a finalizer holds up."""
 
 from __future__ import annotations
 
@@ -6,6 +6,7 @@ from contextlib import suppress
 
 from fivespot.api import names
 from fivespot.cli.shared.cluster.kinds import MACHINE, SCHEDULED_MACHINE
+from fivespot.cli.shared.cluster.rehearsals import find_rehearsals
 from fivespot.lending.status import read_instant
 from fivespot.runtime import ApiError, GroupKind, Head, Key, NotFoundError, Resource, Selector
 from fivespot.runtime.objects import Exists
@@ -51,6 +52,17 @@ async def check_orphans(installation: Installation, result: CheckResult) -> None
             "Orphan", problem, advice, f"kubectl -n {head.namespace} delete {resource.qualified} {head.name}"
         )
     result.summary = f"none among {count(len(children), 'object')} of machines"
+    await _check_rehearsals(installation, result)
+
+
+async def _check_rehearsals(installation: Installation, result: CheckResult) -> None:
+    """Until its end, nothing tells a rehearsal that runs from one that was killed."""
+    for each in await find_rehearsals(installation.session, installation.namespace):
+        problem = each.describe(installation.now)
+        if each.is_over(installation.now):
+            result.warning("RehearsalLeft", problem, "It lends no server any more. To remove it:", each.removal)
+        else:
+            result.note("RehearsalUnderWay", problem, "To give its servers back now, and remove it:", each.removal)
 
 
 async def _exists_now(installation: Installation, owner: Key, uid: str | None) -> bool:

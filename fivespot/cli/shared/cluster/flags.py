@@ -51,6 +51,10 @@ class ClusterFlags:
         configure_logging("text")
         return asyncio.run(self._connected(work, limit))
 
+    async def run_nested(self, work: Callable[[Session], Awaitable[T]]) -> T:
+        """Do as :meth:`run` inside the work on another cluster, whose time limit applies."""
+        return await self._connected(work, None)
+
     async def _connected(self, work: Callable[[Session], Awaitable[T]], limit: float | None) -> T:
         context = click.get_current_context(silent=True)
         command = context.find_root().invoked_subcommand if context is not None else None

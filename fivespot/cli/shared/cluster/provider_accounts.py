@@ -1,13 +1,16 @@
-"""Finds the ServiceAccounts of the Cluster API providers that read a Cluster's control plane."""
+"""Finds the ServiceAccounts of the Cluster API providers that read a Cluster's control plane, and k0smotron's workers."""
 
 from __future__ import annotations
 
+import re
+from contextlib import suppress
 from typing import Final, NamedTuple
 
+from fivespot.lending.child_kinds import K0SMOTRON_WORKERS
 from fivespot.lending.status import items_at, text_at
-from fivespot.runtime import Key, Selector
+from fivespot.runtime import ForbiddenError, Key, Selector
 from fivespot.runtime.objects import Exists
-from fivespot.runtime.resources import CLUSTER_ROLE_BINDINGS
+from fivespot.runtime.resources import CLUSTER_ROLE_BINDINGS, DEPLOYMENTS
 
 from .session import Session
 
@@ -39,3 +42,16 @@ async def provider_accounts(session: Session) -> ProviderAccounts:
         elif provider.endswith("k0smotron") and not binding.head.name.endswith("-control-plane"):
             k0smotron |= accounts
     return ProviderAccounts(sorted(kubeadm), sorted(k0smotron))
+
+
+async def k0smotron_workers(session: Session) -> int:
+    """Return k0smotron's ``--concurrency``; its default where the Deployment, named as its account, cannot be read."""
+    with suppress(ForbiddenError):
+        for account in (await provider_accounts(session)).k0smotron:
+            deployment = await session.find(DEPLOYMENTS.group_kind, account)
+            if deployment is None or account.name.endswith("-bootstrap"):
+                continue
+            for container in items_at(deployment.decode(), "spec", "template", "spec", "containers"):
+                if given := re.search(r"--concurrency[= ]([1-9]\d{0,5})", " ".join(items_at(container, "args"))):
+                    return int(given[1])
+    return K0SMOTRON_WORKERS

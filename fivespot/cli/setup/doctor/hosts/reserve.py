@@ -7,21 +7,15 @@ server. A host with the guard, a script that stops the Pods at the deadline, is 
 from __future__ import annotations
 
 import math
-import re
 from collections import defaultdict
 from collections.abc import Sequence
-from contextlib import suppress
 from datetime import timedelta
 from typing import Final
 
-from fivespot.cli.shared.cluster.provider_accounts import provider_accounts
+from fivespot.cli.shared.cluster.provider_accounts import k0smotron_workers
 from fivespot.cli.shared.cluster.session import Session
-from fivespot.lending.child_kinds import K0SMOTRON_WORKERS
 from fivespot.lending.inputs import read_handback
 from fivespot.lending.kinds import MACHINES, ScheduleId
-from fivespot.lending.status import items_at
-from fivespot.runtime import ForbiddenError
-from fivespot.runtime.resources import DEPLOYMENTS
 from fivespot.views.checks.findings import CheckResult
 
 from .host import Host
@@ -34,7 +28,7 @@ _DRAIN_CHECK: Final = timedelta(seconds=30)
 
 async def note_short_reserves(session: Session, hosts: Sequence[Host], result: CheckResult) -> None:
     """Add a note for each schedule whose clean-ups outlast a reserve. Guarded hosts also occupy k0smotron."""
-    concurrency = await _concurrency(session)
+    concurrency = await k0smotron_workers(session)
     by_schedule: defaultdict[ScheduleId, list[Host]] = defaultdict(list)
     for host in hosts:
         by_schedule[MACHINES.schedule_of(host.obj.key.namespace, {"spec": host.spec})].append(host)
@@ -49,16 +43,3 @@ async def note_short_reserves(session: Session, hosts: Sequence[Host], result: C
                 f"Raise k0smotron's --concurrency, set spec.handback.reserve to "
                 f"{math.ceil(needed / timedelta(minutes=1))}m, or turn on the guard.",
             )
-
-
-async def _concurrency(session: Session) -> int:
-    """Return k0smotron's ``--concurrency``; its default where the Deployment, named as its account, cannot be read."""
-    with suppress(ForbiddenError):
-        for account in (await provider_accounts(session)).k0smotron:
-            deployment = await session.find(DEPLOYMENTS.group_kind, account)
-            if deployment is None or account.name.endswith("-bootstrap"):
-                continue
-            for container in items_at(deployment.decode(), "spec", "template", "spec", "containers"):
-                if given := re.search(r"--concurrency[= ]([1-9]\d{0,5})", " ".join(items_at(container, "args"))):
-                    return int(given[1])
-    return K0SMOTRON_WORKERS

@@ -1,0 +1,126 @@
+"""Run ``fivespot rehearse`` with the flags that were given."""
+
+from __future__ import annotations
+
+import sys
+from collections.abc import Awaitable, Callable, Sequence
+from datetime import timedelta
+from typing import Final, TypeVar
+
+import click
+
+from fivespot.cli.shared.cluster.flags import FLEET_LIMIT, ClusterFlags
+from fivespot.cli.shared.cluster.session import Session
+from fivespot.cli.shared.cluster.zones import zone_for_output
+from fivespot.cli.shared.console import attended, colours, echo_json, progress, text_width, warn, wrap
+from fivespot.cli.shared.zones import in_one_zone, stamp
+from fivespot.runtime import ApiError, ConfigError
+from fivespot.schedule import Zone
+from fivespot.views.summaries import summarize_machine
+from fivespot.views.wording import count, listed, natural
+
+from .outcome import Outcome, Result
+from .plan import Plan, read_plan
+from .rehearsal import Finished, find_earlier, run_rehearsal
+from .render import render
+
+T = TypeVar("T")
+
+_LONGEST: Final = timedelta(hours=24)
+_EXIT_FAILED, _EXIT_INCOMPLETE, _EXIT_CANCELLED = 1, 3, 130
+
+
+def rehearse(
+    *,
+    names: tuple[str, ...],
+    yes: bool,
+    duration: timedelta,
+    image: str,
+    workload_kubeconfig: str | None,
+    output: str,
+    cluster: ClusterFlags,
+) -> None:
+    """Lend the named servers twice, and say for each whether that has worked."""
+    if duration > _LONGEST:
+        raise ConfigError("--for is longer than 24h; give the time that the owners have agreed to, such as 30m")
+
+    def connected(work: Callable[[Session, Session], Awaitable[T]], limit: float | None) -> T:
+        async def with_workload(session: Session) -> T:
+            if workload_kubeconfig is None:
+                return await work(session, session)
+            return await ClusterFlags(workload_kubeconfig).run_nested(lambda workload: work(session, workload))
+
+        try:
+            return cluster.run(with_workload, limit=limit)
+        except ApiError as error:
+            # Exit code 1 would say that a server has failed.
+            raise ConfigError(str(error)) from error
+
+    async def announce(session: Session, workload: Session) -> tuple[Plan, Zone]:
+        plan = await read_plan(session, workload, names, duration)
+        return plan, await _announce(session, workload, plan)
+
+    async def run(session: Session, workload: Session) -> Finished:
+        # The question may have been open for long. A host that a set has gained since was not agreed to.
+        agreed = [f"{plan.namespace}/sm/{each.original.key.name}" for each in plan.candidates]
+        session.snapshot.prefer_lists(plan.namespace)
+        current = await read_plan(session, workload, agreed, duration)
+        if not current.candidates:
+            return Finished(current.skipped, cancelled=False)
+        outcomes, cancelled = await run_rehearsal(session, workload, current, image, show)
+        return Finished([*current.skipped, *outcomes], cancelled)
+
+    plan, zone = connected(announce, FLEET_LIMIT)
+    finished = Finished([], cancelled=False)
+    if plan.candidates:
+        if not yes:
+            _confirm()
+        with progress() as show:
+            finished = connected(run, None)
+    outcomes = sorted([*plan.skipped, *finished.outcomes], key=lambda each: natural(each.machine))
+    if output == "json":
+        echo_json({"servers": [each.to_json() for each in outcomes], "warnings": list(plan.warnings)})
+    else:
+        click.echo(render(outcomes, zone, text_width()), nl=False, color=colours())
+    sys.exit(_EXIT_CANCELLED if finished.cancelled else _exit_code(outcomes))
+
+
+async def _announce(session: Session, workload: Session, plan: Plan) -> Zone:
+    """Say on standard error what is about to happen. Return the zone in which times are shown."""
+    keys = {each.original.key for each in plan.candidates} | {each.machine for each in plan.skipped}
+    named = [obj for obj in await session.machines(plan.namespace) if obj.key in keys]
+    zone = await zone_for_output(session, (summarize_machine(obj).schedule for obj in named))
+    now, earlier = await session.now(), await find_earlier(session, workload, plan)
+
+    def local(text: str) -> str:
+        return in_one_zone(text, lambda instant: stamp(zone, instant))
+
+    for found in earlier.replaced:
+        warn(local(f"{found.describe(now)}; this one removes that first"))
+    for found in earlier.others:
+        warn(local(f"{found.describe(now)}; to remove that: {found.removal}"))
+    for warning in plan.warnings:
+        warn(warning)
+    if plan.candidates:
+        servers = ", ".join(each.original.key.name for each in plan.candidates)
+        skips = f" It skips {listed([each.machine.name for each in plan.skipped])}." if plan.skipped else ""
+        text = (
+            f"This lends {count(len(plan.candidates), 'server')} twice, until {stamp(zone, plan.end)} at the latest: "
+            f"{servers}.{skips}"
+        )
+        click.echo("\n".join(wrap(text, text_width())), err=True)
+    return zone
+
+
+def _confirm() -> None:
+    if not attended():
+        raise ConfigError("nothing was lent, because there is no terminal to ask on; pass --yes")
+    if not click.confirm("Lend them now?", err=True):
+        raise ConfigError("nothing was lent")
+
+
+def _exit_code(outcomes: Sequence[Outcome]) -> int:
+    results = {each.result for each in outcomes}
+    if Result.FAILED in results:
+        return _EXIT_FAILED
+    return 0 if results == {Result.PASSED} else _EXIT_INCOMPLETE

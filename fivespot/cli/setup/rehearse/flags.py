@@ -1,0 +1,91 @@
+"""``fivespot rehearse``: its flags and help."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, TypedDict, Unpack
+
+import click
+
+from fivespot.cli.shared.flags import cluster_options, complete_objects, output_option, parse_duration, timezone_option
+
+if TYPE_CHECKING:
+    from datetime import timedelta
+
+    from fivespot.cli.shared.cluster.flags import ClusterFlags
+
+
+class _Options(TypedDict):
+    names: tuple[str, ...]
+    yes: bool
+    duration: timedelta
+    image: str
+    workload_kubeconfig: str | None
+    output: str
+    cluster: ClusterFlags
+
+
+@click.command()
+@click.argument("names", metavar="[NAMESPACE/][KIND/]NAME...", nargs=-1, required=True, shell_complete=complete_objects)
+@click.option("-y", "--yes", is_flag=True, help="Do not ask before the servers are lent.")
+@click.option(
+    "--for",
+    "duration",
+    default="30m",
+    show_default=True,
+    metavar="DURATION",
+    callback=parse_duration,
+    help="Time after which every server is back, even if this command is killed.",
+)
+@click.option(
+    "--image",
+    default="busybox:1.37",
+    show_default=True,
+    envvar="FIVESPOT_REHEARSAL_IMAGE",
+    metavar="IMAGE",
+    help="Image of the Pods, with BusyBox's httpd and nc.",
+)
+@click.option(
+    "--workload-kubeconfig",
+    type=click.Path(),
+    metavar="FILE",
+    help="Kubeconfig of the cluster that the servers join, if that is another one. The Pods run in its namespace.",
+)
+@output_option
+@timezone_option
+@cluster_options
+def rehearse(**options: Unpack[_Options]) -> None:
+    """Lend servers twice now, and check that they would work at night.
+
+    Each server joins, runs a Pod that has to reach a Pod on a permanent node, and is handed back. Then it does all
+    that again, because only a second lending shows that the clean-up works. Only the named servers are lent, whatever
+    their schedule says. The result is passed, or else the cause and the remedy.
+
+    \b
+    fivespot rehearse lab-1 lab-2    two ScheduledMachines
+    fivespot rehearse sms/lab --yes  all hosts of a set at once, without the question
+
+    A server is lent by a copy of its ScheduledMachine, NAME-rehearsal, which has a ManualSchedule of that name. Its
+    Node has the further taint rehearsal.5spot.finos.org/only, so that no waiting Job lands there. The network plugin
+    has to tolerate every taint, as most do. The report does not count a rehearsal, and one that passes causes no
+    message.
+
+    It takes only RemoteMachines with an address. It skips a server that is lent, reclaimed, held or disabled, has the
+    kill switch, is booked or opens within --for, or checks its machine-name in preKubeadmCommands. If such a cause
+    arises meanwhile, the server is handed back at once.
+
+    Ctrl-C hands all servers back and cleans up. If the command is killed, doctor and the next run find what is left.
+
+    \b
+    You need these rights, all but the last in the servers' namespace:
+      get, list, watch, create, patch and delete on ScheduledMachines
+      list, create, patch and delete on ManualSchedules, and get on the servers' schedules
+      create on Machines, RemoteMachines and the bootstrap kind, as for any ScheduledMachine
+      list, watch, create and delete on Pods
+      list on Nodes
+
+    Exit codes: 0 all passed, 1 a server failed, 2 the rehearsal could not begin, 3 none failed but one was skipped or
+    interrupted, 130 Ctrl-C.
+    """
+    from .command import rehearse as run
+
+    run(**options)

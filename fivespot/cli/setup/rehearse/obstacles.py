@@ -1,0 +1,86 @@
+"""Says why a server must not be lent for a rehearsal, before that begins and while it runs. Pure."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Sequence
+from datetime import datetime
+
+from fivespot.api import names
+from fivespot.lending.bookings import first_booking
+from fivespot.lending.child_kinds import REMOTE_MACHINE
+from fivespot.lending.controls import Want
+from fivespot.lending.former_names import is_leaving
+from fivespot.lending.inputs import evaluate_controls, with_host
+from fivespot.lending.problems import Code
+from fivespot.lending.status import items_at, mapping_at, text_at
+from fivespot.runtime import Key, Object
+from fivespot.runtime.objects import rfc3339
+from fivespot.views.explanation.verdict import Remedy, edit_spec
+from fivespot.views.summaries import LendingSummary, ScheduleSummary
+
+from .outcome import Cause
+
+
+def unsuitable(machine: Object) -> Cause | None:
+    """Return why no twin of a ScheduledMachine could lend its server."""
+    spec = mapping_at(machine.decode(truncate=True), "spec")
+    if names.LABEL_REHEARSAL in machine.head.labels:
+        return Cause("IsRehearsal", "it belongs to a rehearsal; name the ScheduledMachine that it is a copy of")
+    if is_leaving(machine.head):
+        return Cause(Want.DELETED, "it is being deleted, or has left its set")
+    infrastructure = mapping_at(spec, "infrastructureSpec")
+    # The provider fills in the address of a host that it takes from a pool.
+    has_address = text_at(infrastructure, "spec", "address") and not text_at(infrastructure, "spec", "pool")
+    if infrastructure.get("kind") != REMOTE_MACHINE or not has_address:
+        return Cause("NoAddress", f"it is no {REMOTE_MACHINE} with an address, so a copy might get another server")
+    if any("machine-name=" in str(each) for each in items_at(spec, "bootstrapSpec", "spec", "preKubeadmCommands")):
+        advice = "give each host a hostID, prepare the servers again, and remove that check"
+        message = "its preKubeadmCommands check the machine-name, which is another one in a rehearsal"
+        return Cause("MachineNameCheck", message, (edit_spec("EditSpec", advice, machine.head),))
+    return None
+
+
+def claimed(named: LendingSummary, others: Iterable[LendingSummary], now: datetime, end: datetime) -> Cause | None:
+    """Return what keeps a server with its owner, or as it is, at some time before the end.
+
+    :param others: the other ScheduledMachines of the server.
+    """
+    for machine in (named, *others):
+        own = with_host(machine.inputs.own, machine.status.host, now)
+        decision, booking = evaluate_controls(now, own), first_booking(own.reclaims, now)
+        on = "" if machine is named else f" on {machine.key.name}"
+        if booking is not None and booking.start is not None and booking.start < end:
+            return _see_why(machine.key, Want.BOOKED, f"it is booked{on} from {rfc3339(booking.start)}")
+        if decision.cause.blocks_server or (machine is named and decision.want.down):
+            return _see_why(machine.key, decision.want, f"{decision.cause.plain_name}{on} keeps it down")
+    hold = named.inputs.own.hold
+    if (hold is not None and hold.in_force(now)) or named.health.problem(Code.HELD):
+        return _see_why(named.key, "Held", "a hold, a pause or the administrator's stop keeps it as it is")
+    return None
+
+
+def in_use(lenders: Sequence[LendingSummary], twin: Key) -> Cause | None:
+    """Return which ScheduledMachine other than the twin has a server, or wants it now."""
+    for machine in lenders:
+        user = machine.key.name if machine.status.has_objects else machine.status.server_in_use_by
+        if user not in ("", twin.name):
+            return _see_why(machine.key, "Lent", f"it is lent by {user}")
+        if machine.health.wanted:
+            return _see_why(machine.key, Want.ACTIVE, f"its schedule {machine.schedule.label} is active")
+    return None
+
+
+def opens(machine: LendingSummary, schedule: ScheduleSummary | None, end: datetime) -> Cause | None:
+    """Return the opening that a ScheduledMachine's schedule announces for a time before the end."""
+    if schedule is None or not machine.inputs.own.switches.enabled:
+        return None
+    if schedule.active:
+        return _see_why(machine.key, Want.ACTIVE, f"its schedule {schedule.id.label} is active")
+    if schedule.next is None or schedule.next > end:
+        return None
+    message = f"its schedule {schedule.id.label} opens at {rfc3339(schedule.next)}, which is within --for"
+    return Cause("OpensSoon", f"{message}; give a shorter time, or rehearse after the next close")
+
+
+def _see_why(machine: Key, reason: str, message: str) -> Cause:
+    return Cause(reason, message, (Remedy("ExplainMachine", "for the details", f"fivespot why {machine}"),))

@@ -1,0 +1,187 @@
+"""Reads which of the named servers can be rehearsed, and checks what the rehearsal needs. Nothing is written."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from contextlib import suppress
+from datetime import datetime, timedelta
+from typing import Final, NamedTuple
+
+from fivespot.api import names
+from fivespot.cli.shared.cluster.kinds import MACHINE
+from fivespot.cli.shared.cluster.provider_accounts import k0smotron_workers
+from fivespot.cli.shared.cluster.rights import may
+from fivespot.cli.shared.cluster.selection import Selection
+from fivespot.cli.shared.cluster.session import Session
+from fivespot.cli.shared.existing_cluster.workload import cluster_identity
+from fivespot.lending.cluster_api import CLUSTER_KIND
+from fivespot.lending.kinds import SCHEDULED_MACHINES
+from fivespot.lending.server_view import Servers, binding_of
+from fivespot.lending.status import text_at
+from fivespot.providers.manual.provider import MANUAL_SCHEDULES
+from fivespot.runtime import ConfigError, ForbiddenError, GroupKind, Key, Object, Resource
+from fivespot.runtime.objects import group_of
+from fivespot.runtime.resources import NODES, PODS
+from fivespot.views.concurrency import map_concurrently
+from fivespot.views.reader import find_schedule
+from fivespot.views.summaries import summarize_machine, summarize_schedule
+from fivespot.views.wording import listed
+
+from .network import OTHER_CLUSTER, permanent_node
+from .obstacles import claimed, in_use, opens, unsuitable
+from .outcome import Cause, Outcome, Result
+from .twin import handback_start, twin_key
+
+_SHORTEST_USE: Final = timedelta(minutes=2)
+"""No two lendings fit into less."""
+_RIGHTS: Final = {
+    SCHEDULED_MACHINES: ("get", "list", "watch", "create", "patch", "delete"),
+    MANUAL_SCHEDULES: ("list", "create", "patch", "delete"),
+}
+_WORKLOAD_RIGHTS: Final = {PODS: ("list", "watch", "create", "delete"), NODES: ("list",)}
+
+
+class Candidate(NamedTuple):
+    """A ScheduledMachine to rehearse, and the others of its server except its twin."""
+
+    original: Object
+    siblings: tuple[Key, ...]
+
+
+class Plan(NamedTuple):
+    """What a rehearsal that begins now would do.
+
+    :param pod_namespace: the namespace of the Pods, in the cluster that the servers join.
+    :param peer_node: the permanent node that they have to reach; "" if there is no candidate.
+    """
+
+    namespace: str
+    pod_namespace: str
+    end: datetime
+    candidates: list[Candidate]
+    skipped: list[Outcome]
+    peer_node: str = ""
+    warnings: tuple[str, ...] = ()
+
+
+async def read_plan(session: Session, workload: Session, targets: Sequence[str], duration: timedelta) -> Plan:
+    """Choose the servers.
+
+    :param workload: the cluster that they join, which may be ``session``.
+    :raises ConfigError: no server could be rehearsed, as for lack of a right.
+    """
+    named = [obj for obj, _ in await Selection(tuple(targets)).machines(session)]
+    namespace = _only("namespaces", [obj.key.namespace for obj in named])
+    pod_namespace = namespace if workload is session else workload.namespace
+    await _check_rights(session, workload, named, pod_namespace)
+    now = await session.now()
+    plan = Plan(namespace, pod_namespace, now + duration, [], [])
+    machines = {obj.key: obj for obj in await session.machines(namespace)}
+    servers = Servers(map(binding_of, machines.values()))
+    for obj in named:
+        view = servers.of(binding_of(obj))
+        others = {each.key for each in view.siblings} | {each.binding.key for each in view.sibling_controls(now)}
+        cause = unsuitable(obj) or await _obstacle(session, obj, [machines[key] for key in sorted(others)], plan, now)
+        if cause is None:
+            plan.candidates.append(Candidate(obj, tuple(sorted(others - {twin_key(obj.key)}))))
+        else:
+            plan.skipped.append(Outcome(obj.key, Result.SKIPPED, cause))
+    if not plan.candidates:
+        return plan
+    originals = [each.original for each in plan.candidates]
+    _check_duration(originals, now, plan.end)
+    cluster = _only("Clusters", [text_at(obj.decode(truncate=True), "spec", "clusterName") for obj in originals])
+    await _check_cluster(session, workload, Key(namespace, cluster))
+    node = permanent_node(await workload.objects(NODES, None), await _lent_nodes(session, namespace))
+    return plan._replace(peer_node=node, warnings=await _too_few_workers(session, len(originals)))
+
+
+def _only(what: str, values: Sequence[str]) -> str:
+    first, *others = distinct = sorted(set(values))
+    if others:
+        raise ConfigError(f"the servers belong to the {what} {listed(distinct)}; rehearse those of each separately")
+    return first
+
+
+async def _obstacle(session: Session, obj: Object, others: Sequence[Object], plan: Plan, now: datetime) -> Cause | None:
+    if first := next((each.original for each in plan.candidates if obj.key in each.siblings), None):
+        return Cause("SameServer", f"{first.key.name} has the same server, and is rehearsed")
+    named, twin = summarize_machine(obj), twin_key(obj.key)
+    # The twin of an earlier run gives way, but a reclaim on it counts.
+    earlier = [each.key for each in others if each.key == twin and names.LABEL_REHEARSAL in each.head.labels]
+    siblings = [summarize_machine(each) for each in others]
+    lenders = [named, *(each for each in siblings if each.key not in earlier)]
+    if cause := claimed(named, siblings, now, plan.end) or in_use(lenders, twin):
+        return cause
+    for lender in lenders:
+        found = await find_schedule(session, lender.schedule)
+        schedule = None if found is None else summarize_schedule(lender.schedule.kind, found)
+        if cause := opens(lender, schedule, plan.end):
+            return cause
+    return None
+
+
+async def _check_rights(session: Session, workload: Session, named: Sequence[Object], pod_namespace: str) -> None:
+    """Name all missing rights at once. One that is missed later could leave a server lent until the end."""
+    if await session.resource(MANUAL_SCHEDULES.group_kind) is None:
+        install = f"fivespot crds --kind {MANUAL_SCHEDULES.kind} | kubectl apply --server-side -f -"
+        raise ConfigError(f"a rehearsal needs the kind {MANUAL_SCHEDULES.kind} and its controller; run {install}")
+    # The admission policy asks for the right to create what a ScheduledMachine creates.
+    children = [await session.resource(kind) for kind in sorted({MACHINE}.union(*map(_child_kinds, named)))]
+    rights: dict[Resource, tuple[str, ...]] = {**_RIGHTS, **{each: ("create",) for each in children if each}}
+    missing = [
+        *await _missing_rights(session, rights, named[0].key.namespace),
+        *await _missing_rights(workload, _WORKLOAD_RIGHTS, pod_namespace),
+    ]
+    if missing:
+        raise ConfigError(f"you may not {'; '.join(missing)}. A rehearsal needs that, so ask an administrator for it")
+
+
+def _child_kinds(machine: Object) -> set[GroupKind]:
+    body = machine.decode(truncate=True)
+    return {
+        GroupKind(group_of(text_at(body, "spec", field, "apiVersion")), text_at(body, "spec", field, "kind"))
+        for field in ("bootstrapSpec", "infrastructureSpec")
+    }
+
+
+async def _missing_rights(session: Session, rights: dict[Resource, tuple[str, ...]], namespace: str) -> list[str]:
+    async def missing(resource: Resource) -> str:
+        scope = namespace if resource.namespaced else ""
+        verbs = [verb for verb in rights[resource] if not await may(session.client, verb, resource, scope)]
+        return f"{', '.join(verbs)} {resource.qualified}{scope and f' in namespace {scope}'}" if verbs else ""
+
+    return list(filter(None, await map_concurrently(missing, rights)))
+
+
+def _check_duration(originals: Sequence[Object], now: datetime, end: datetime) -> None:
+    needed = max(end - handback_start(obj, end) for obj in originals) + _SHORTEST_USE
+    if end - now < needed:
+        minutes = -(-needed // timedelta(minutes=1))
+        raise ConfigError(f"--for leaves no time for two lendings and the last hand-back; give at least {minutes}m")
+
+
+async def _check_cluster(session: Session, workload: Session, key: Key) -> None:
+    """Only a Cluster that ``connect`` has described tells ahead which cluster it is."""
+    with suppress(ForbiddenError):
+        cluster = await session.find(CLUSTER_KIND, key)
+        described = None if cluster is None else cluster.head.annotations.get(names.ANNOTATION_CONNECT)
+        if described is not None and described != await cluster_identity(workload):
+            raise ConfigError(f"Cluster {key} is not the cluster at {workload.connection.server}; {OTHER_CLUSTER}")
+
+
+async def _lent_nodes(session: Session, namespace: str) -> set[str]:
+    try:
+        machines = await session.machines(None)
+    except ForbiddenError:
+        machines = await session.machines(namespace)
+    return {summarize_machine(obj).status.node for obj in machines}
+
+
+async def _too_few_workers(session: Session, servers: int) -> tuple[str, ...]:
+    if servers <= (workers := await k0smotron_workers(session)):
+        return ()
+    return (
+        f"k0smotron works on {workers} servers at a time, so these {servers} take longer than one, at night too. "
+        f"Add --concurrency={servers} to the arguments of its Deployment, or give a longer --for.",
+    )
