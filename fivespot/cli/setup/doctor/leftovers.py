@@ -1,4 +1,4 @@
-"""Checks for objects that should be gone: orphans, what a rehearsal has left, and deletions that a finalizer holds up."""
+"""Checks for objects that should be gone: orphans, rehearsals, and deletions that a finalizer holds up."""
 
 from __future__ import annotations
 

@@ -62,7 +62,7 @@ def rehearse(
 
     async def run(session: Session, workload: Session) -> Finished:
         # The question may have been open for long. A host that a set has gained since was not agreed to.
-        agreed = [f"{plan.namespace}/sm/{each.original.key.name}" for each in plan.candidates]
+        agreed = [f"{plan.namespace}/sm/{each.key.name}" for each in plan.candidates]
         session.snapshot.prefer_lists(plan.namespace)
         current = await read_plan(session, workload, agreed, duration)
         if not current.candidates:
@@ -70,13 +70,14 @@ def rehearse(
         outcomes, cancelled = await run_rehearsal(session, workload, current, image, show)
         return Finished([*current.skipped, *outcomes], cancelled)
 
-    plan, zone = connected(announce, FLEET_LIMIT)
-    finished = Finished([], cancelled=False)
-    if plan.candidates:
-        if not yes:
+    try:
+        plan, zone = connected(announce, FLEET_LIMIT)
+        if plan.candidates and not yes:
             _confirm()
         with progress() as show:
-            finished = connected(run, None)
+            finished = connected(run, None) if plan.candidates else Finished([], cancelled=False)
+    except (KeyboardInterrupt, click.Abort):
+        sys.exit(_EXIT_CANCELLED)
     outcomes = sorted([*plan.skipped, *finished.outcomes], key=lambda each: natural(each.machine))
     if output == "json":
         echo_json({"servers": [each.to_json() for each in outcomes], "warnings": list(plan.warnings)})
@@ -87,7 +88,7 @@ def rehearse(
 
 async def _announce(session: Session, workload: Session, plan: Plan) -> Zone:
     """Say on standard error what is about to happen. Return the zone in which times are shown."""
-    keys = {each.original.key for each in plan.candidates} | {each.machine for each in plan.skipped}
+    keys = {each.key for each in plan.candidates} | {each.machine for each in plan.skipped}
     named = [obj for obj in await session.machines(plan.namespace) if obj.key in keys]
     zone = await zone_for_output(session, (summarize_machine(obj).schedule for obj in named))
     now, earlier = await session.now(), await find_earlier(session, workload, plan)
@@ -102,7 +103,7 @@ async def _announce(session: Session, workload: Session, plan: Plan) -> Zone:
     for warning in plan.warnings:
         warn(warning)
     if plan.candidates:
-        servers = ", ".join(each.original.key.name for each in plan.candidates)
+        servers = ", ".join(each.key.name for each in plan.candidates)
         skips = f" It skips {listed([each.machine.name for each in plan.skipped])}." if plan.skipped else ""
         text = (
             f"This lends {count(len(plan.candidates), 'server')} twice, until {stamp(zone, plan.end)} at the latest: "

@@ -79,7 +79,7 @@ def rehearse(**options: Unpack[_Options]) -> None:
     You need these rights, all but the last in the servers' namespace:
       get, list, watch, create, patch and delete on ScheduledMachines
       list, create, patch and delete on ManualSchedules, and get on the servers' schedules
-      create on Machines, RemoteMachines and the bootstrap kind, as for any ScheduledMachine
+      what any new ScheduledMachine needs, such as create on Machines and RemoteMachines
       list, watch, create and delete on Pods
       list on Nodes
 

@@ -28,8 +28,8 @@ _PATIENCE: Final = timedelta(minutes=1)
 _IMAGE_ERRORS: Final = ("ErrImagePull", "ImagePullBackOff", "ErrImageNeverPull", "InvalidImageName")
 _NO_CONNECTION: Final = (
     "open the port of the network plugin's tunnel between the server and the other nodes, such as 8472/udp for Flannel "
-    "or 4789/udp for Calico; if all servers fail, look for a NetworkPolicy too; to see the firewall's rules, run on the "
-    "server"
+    "or 4789/udp for Calico; if all servers fail, look for a NetworkPolicy too; to see the firewall's rules, run on "
+    "the server"
 )
 
 

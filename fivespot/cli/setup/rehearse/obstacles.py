@@ -12,6 +12,7 @@ from fivespot.lending.controls import Want
 from fivespot.lending.former_names import is_leaving
 from fivespot.lending.inputs import evaluate_controls, with_host
 from fivespot.lending.problems import Code
+from fivespot.lending.server_view import Servers, binding_of
 from fivespot.lending.status import items_at, mapping_at, text_at
 from fivespot.runtime import Key, Object
 from fivespot.runtime.objects import rfc3339
@@ -38,6 +39,12 @@ def unsuitable(machine: Object) -> Cause | None:
         message = "its preKubeadmCommands check the machine-name, which is another one in a rehearsal"
         return Cause("MachineNameCheck", message, (edit_spec("EditSpec", advice, machine.head),))
     return None
+
+
+def siblings_of(machine: Object, servers: Servers, now: datetime) -> list[Key]:
+    """Return the other ScheduledMachines that name its server, or whose reclaims count for it."""
+    view = servers.of(binding_of(machine))
+    return sorted({each.key for each in view.siblings} | {each.binding.key for each in view.sibling_controls(now)})
 
 
 def claimed(named: LendingSummary, others: Iterable[LendingSummary], now: datetime, end: datetime) -> Cause | None:

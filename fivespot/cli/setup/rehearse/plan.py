@@ -2,13 +2,12 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from contextlib import suppress
 from datetime import datetime, timedelta
 from typing import Final, NamedTuple
 
 from fivespot.api import names
-from fivespot.cli.shared.cluster.kinds import MACHINE
 from fivespot.cli.shared.cluster.provider_accounts import k0smotron_workers
 from fivespot.cli.shared.cluster.rights import may
 from fivespot.cli.shared.cluster.selection import Selection
@@ -19,8 +18,7 @@ from fivespot.lending.kinds import SCHEDULED_MACHINES
 from fivespot.lending.server_view import Servers, binding_of
 from fivespot.lending.status import text_at
 from fivespot.providers.manual.provider import MANUAL_SCHEDULES
-from fivespot.runtime import ConfigError, ForbiddenError, GroupKind, Key, Object, Resource
-from fivespot.runtime.objects import group_of
+from fivespot.runtime import AlreadyExistsError, ApiError, ConfigError, ForbiddenError, Key, Object, Resource
 from fivespot.runtime.resources import NODES, PODS
 from fivespot.views.concurrency import map_concurrently
 from fivespot.views.reader import find_schedule
@@ -28,9 +26,9 @@ from fivespot.views.summaries import summarize_machine, summarize_schedule
 from fivespot.views.wording import listed
 
 from .network import OTHER_CLUSTER, permanent_node
-from .obstacles import claimed, in_use, opens, unsuitable
+from .obstacles import claimed, in_use, opens, siblings_of, unsuitable
 from .outcome import Cause, Outcome, Result
-from .twin import handback_start, twin_key
+from .twin import Run, handback_start, twin_key, twin_of
 
 _SHORTEST_USE: Final = timedelta(minutes=2)
 """No two lendings fit into less."""
@@ -39,13 +37,6 @@ _RIGHTS: Final = {
     MANUAL_SCHEDULES: ("list", "create", "patch", "delete"),
 }
 _WORKLOAD_RIGHTS: Final = {PODS: ("list", "watch", "create", "delete"), NODES: ("list",)}
-
-
-class Candidate(NamedTuple):
-    """A ScheduledMachine to rehearse, and the others of its server except its twin."""
-
-    original: Object
-    siblings: tuple[Key, ...]
 
 
 class Plan(NamedTuple):
@@ -58,7 +49,7 @@ class Plan(NamedTuple):
     namespace: str
     pod_namespace: str
     end: datetime
-    candidates: list[Candidate]
+    candidates: list[Object]
     skipped: list[Outcome]
     peer_node: str = ""
     warnings: tuple[str, ...] = ()
@@ -73,25 +64,25 @@ async def read_plan(session: Session, workload: Session, targets: Sequence[str],
     named = [obj for obj, _ in await Selection(tuple(targets)).machines(session)]
     namespace = _only("namespaces", [obj.key.namespace for obj in named])
     pod_namespace = namespace if workload is session else workload.namespace
-    await _check_rights(session, workload, named, pod_namespace)
+    await _check_rights(session, workload, namespace, pod_namespace)
     now = await session.now()
     plan = Plan(namespace, pod_namespace, now + duration, [], [])
     machines = {obj.key: obj for obj in await session.machines(namespace)}
     servers = Servers(map(binding_of, machines.values()))
     for obj in named:
-        view = servers.of(binding_of(obj))
-        others = {each.key for each in view.siblings} | {each.binding.key for each in view.sibling_controls(now)}
-        cause = unsuitable(obj) or await _obstacle(session, obj, [machines[key] for key in sorted(others)], plan, now)
+        others = [machines[key] for key in siblings_of(obj, servers, now)]
+        cause = unsuitable(obj) or await _obstacle(session, obj, others, plan, now)
         if cause is None:
-            plan.candidates.append(Candidate(obj, tuple(sorted(others - {twin_key(obj.key)}))))
+            plan.candidates.append(obj)
         else:
             plan.skipped.append(Outcome(obj.key, Result.SKIPPED, cause))
     if not plan.candidates:
         return plan
-    originals = [each.original for each in plan.candidates]
+    originals = plan.candidates
     _check_duration(originals, now, plan.end)
     cluster = _only("Clusters", [text_at(obj.decode(truncate=True), "spec", "clusterName") for obj in originals])
     await _check_cluster(session, workload, Key(namespace, cluster))
+    await _check_admission(session, originals, plan.end)
     node = permanent_node(await workload.objects(NODES, None), await _lent_nodes(session, namespace))
     return plan._replace(peer_node=node, warnings=await _too_few_workers(session, len(originals)))
 
@@ -104,7 +95,8 @@ def _only(what: str, values: Sequence[str]) -> str:
 
 
 async def _obstacle(session: Session, obj: Object, others: Sequence[Object], plan: Plan, now: datetime) -> Cause | None:
-    if first := next((each.original for each in plan.candidates if obj.key in each.siblings), None):
+    chosen = {each.key for each in plan.candidates}
+    if first := next((each for each in others if each.key in chosen), None):
         return Cause("SameServer", f"{first.key.name} has the same server, and is rehearsed")
     named, twin = summarize_machine(obj), twin_key(obj.key)
     # The twin of an earlier run gives way, but a reclaim on it counts.
@@ -121,31 +113,36 @@ async def _obstacle(session: Session, obj: Object, others: Sequence[Object], pla
     return None
 
 
-async def _check_rights(session: Session, workload: Session, named: Sequence[Object], pod_namespace: str) -> None:
+async def _check_rights(session: Session, workload: Session, namespace: str, pod_namespace: str) -> None:
     """Name all missing rights at once. One that is missed later could leave a server lent until the end."""
     if await session.resource(MANUAL_SCHEDULES.group_kind) is None:
         install = f"fivespot crds --kind {MANUAL_SCHEDULES.kind} | kubectl apply --server-side -f -"
         raise ConfigError(f"a rehearsal needs the kind {MANUAL_SCHEDULES.kind} and its controller; run {install}")
-    # The admission policy asks for the right to create what a ScheduledMachine creates.
-    children = [await session.resource(kind) for kind in sorted({MACHINE}.union(*map(_child_kinds, named)))]
-    rights: dict[Resource, tuple[str, ...]] = {**_RIGHTS, **{each: ("create",) for each in children if each}}
     missing = [
-        *await _missing_rights(session, rights, named[0].key.namespace),
+        *await _missing_rights(session, _RIGHTS, namespace),
         *await _missing_rights(workload, _WORKLOAD_RIGHTS, pod_namespace),
     ]
     if missing:
         raise ConfigError(f"you may not {'; '.join(missing)}. A rehearsal needs that, so ask an administrator for it")
 
 
-def _child_kinds(machine: Object) -> set[GroupKind]:
-    body = machine.decode(truncate=True)
-    return {
-        GroupKind(group_of(text_at(body, "spec", field, "apiVersion")), text_at(body, "spec", field, "kind"))
-        for field in ("bootstrapSpec", "infrastructureSpec")
-    }
+async def _check_admission(session: Session, originals: Sequence[Object], end: datetime) -> None:
+    """The admission policies ask for further rights, such as that to create Machines."""
+
+    async def try_twin(original: Object) -> None:
+        try:
+            await session.client.create(SCHEDULED_MACHINES, twin_of(original, Run("dry-run", end)), dry_run=True)
+        except AlreadyExistsError:
+            pass
+        except ApiError as error:
+            raise ConfigError(
+                f"a rehearsal needs a copy of {original.key}, which is refused: {error.message}"
+            ) from error
+
+    await map_concurrently(try_twin, originals)
 
 
-async def _missing_rights(session: Session, rights: dict[Resource, tuple[str, ...]], namespace: str) -> list[str]:
+async def _missing_rights(session: Session, rights: Mapping[Resource, tuple[str, ...]], namespace: str) -> list[str]:
     async def missing(resource: Resource) -> str:
         scope = namespace if resource.namespaced else ""
         verbs = [verb for verb in rights[resource] if not await may(session.client, verb, resource, scope)]
@@ -181,7 +178,8 @@ async def _lent_nodes(session: Session, namespace: str) -> set[str]:
 async def _too_few_workers(session: Session, servers: int) -> tuple[str, ...]:
     if servers <= (workers := await k0smotron_workers(session)):
         return ()
-    return (
+    warning = (
         f"k0smotron works on {workers} servers at a time, so these {servers} take longer than one, at night too. "
-        f"Add --concurrency={servers} to the arguments of its Deployment, or give a longer --for.",
+        f"Add --concurrency={servers} to the arguments of its Deployment, or give a longer --for."
     )
+    return (warning,)

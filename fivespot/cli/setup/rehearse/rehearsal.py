@@ -39,7 +39,7 @@ class Earlier(NamedTuple):
 
 async def find_earlier(session: Session, workload: Session, plan: Plan) -> Earlier:
     found = await find_rehearsals(session, plan.namespace, (SCHEDULED_MACHINES, MANUAL_SCHEDULES))
-    twins, now = {twin_key(each.original.key).name for each in plan.candidates}, await session.now()
+    twins, now = {twin_key(each.key).name for each in plan.candidates}, await session.now()
     taken_over = {each.run for each in found if all(head.name in twins for _, head in each.objects)}
     earlier = Earlier([], [])
     for each in (*found, *await find_rehearsals(workload, plan.pod_namespace, (PODS,))):
@@ -74,6 +74,7 @@ async def run_rehearsal(
         stage = Stage(
             session, workload, clock, run, image, machines, pods, Key(plan.pod_namespace, f"rehearsal-{run.id}")
         )
+        machines.subscribe(stage.index)
         work = asyncio.create_task(_with_peer(stage, plan, earlier, show))
         try:
             await _wait_through_ctrl_c(stage, work, show)
@@ -104,7 +105,7 @@ async def _with_peer(stage: Stage, plan: Plan, earlier: Earlier, show: Callable[
     try:
         await _wait_for_peer(stage)
         left = await _remove_earlier(stage, plan, earlier)
-        servers = [Rounds(stage, each, left[twin_key(each.original.key).name]) for each in plan.candidates]
+        servers = [Rounds(stage, each, left[twin_key(each.key).name]) for each in plan.candidates]
         outcomes = await _all_at_once(servers, show)
     except FivespotError:
         await _remove_peer(stage, peer.head)
@@ -136,7 +137,7 @@ async def _remove_peer(stage: Stage, peer: Head) -> None:
 
 async def _remove_earlier(stage: Stage, plan: Plan, earlier: Earlier) -> dict[str, list[tuple[Resource, Head]]]:
     """Delete what is replaced, except the objects that have the name of a new twin. Return those by that name."""
-    left: dict[str, list[tuple[Resource, Head]]] = {twin_key(each.original.key).name: [] for each in plan.candidates}
+    left: dict[str, list[tuple[Resource, Head]]] = {twin_key(each.key).name: [] for each in plan.candidates}
     for found in (*earlier.replaced, *earlier.others):
         for resource, head in found.objects:
             if resource != PODS and head.name in left:

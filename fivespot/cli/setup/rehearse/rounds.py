@@ -17,7 +17,18 @@ from fivespot.lending.kinds import SCHEDULED_MACHINES
 from fivespot.lending.problems import Code
 from fivespot.lending.status import text_at
 from fivespot.providers.manual.provider import MANUAL_SCHEDULES
-from fivespot.runtime import FivespotError, Head, Key, NotFoundError, Object, Resource, Selector, merge_patch
+from fivespot.runtime import (
+    AlreadyExistsError,
+    FivespotError,
+    Head,
+    Key,
+    NotFoundError,
+    Object,
+    Resource,
+    Selector,
+    merge_patch,
+)
+from fivespot.runtime.objects import rfc3339
 from fivespot.runtime.resources import NODES, PODS
 from fivespot.views.blockers import IDLE, Blocker
 from fivespot.views.explanation.explain import Explanation
@@ -27,9 +38,8 @@ from fivespot.views.wording import sentence
 
 from .causes import cause_of, explain_now
 from .network import OTHER_CLUSTER, START_LIMIT, is_ready, probe_pod
-from .obstacles import claimed, in_use
+from .obstacles import claimed, in_use, siblings_of
 from .outcome import Cause, Ended, Outcome, Result, Step
-from .plan import Candidate
 from .stage import FIELD_MANAGER, LOOK_INTERVAL, Stage
 from .twin import TAINT, closed_schedule, handback_start, opening, twin_key, twin_of
 
@@ -56,9 +66,9 @@ class Rounds:
     :ivar round: with ``step``, how far it is.
     """
 
-    def __init__(self, stage: Stage, candidate: Candidate, left: Sequence[tuple[Resource, Head]]) -> None:
+    def __init__(self, stage: Stage, original: Object, left: Sequence[tuple[Resource, Head]]) -> None:
         self._stage = stage
-        self._original, self._siblings = candidate
+        self._original = original
         self._twin = twin_key(self._original.key)
         self._created = dict(left)
         self._last_chance = handback_start(self._original, stage.run.end) - _MARGIN
@@ -135,7 +145,7 @@ class Rounds:
 
     async def _clean_up(self) -> None:
         """Remove the objects of a round. A twin that is deleted hands its server back, also without this command."""
-        for resource in (PODS, SCHEDULED_MACHINES, MANUAL_SCHEDULES):
+        for resource in (SCHEDULED_MACHINES, MANUAL_SCHEDULES, PODS):
             if (head := self._created.get(resource)) is not None:
                 await self._stage.delete(resource, head)
                 if resource == SCHEDULED_MACHINES:
@@ -153,7 +163,8 @@ class Rounds:
         except Ended as ended:
             further = ended.cause
         except FivespotError as error:
-            further = Cause("RequestFailed", f"the clean-up has failed, and doctor finds what is left: {error}")
+            back = f"the server is back by {rfc3339(self._stage.run.end)}, and fivespot doctor finds what is left"
+            further = Cause("RequestFailed", f"the clean-up has failed ({error}); {back}")
         if further is None:
             return outcome
         message = " ".join(map(sentence, dict.fromkeys((cause.message, further.message))))
@@ -223,7 +234,9 @@ class Rounds:
             raise Ended(Result.INTERRUPTED, cause)
 
     def _lenders(self) -> list[LendingSummary]:
-        found = map(self._stage.machines.get, (self._original.key, *self._siblings))
+        """Return the original and its siblings as they are now, without the twin."""
+        siblings = siblings_of(self._original, self._stage.servers, self._stage.clock.now())
+        found = (self._stage.machines.get(key) for key in (self._original.key, *siblings) if key != self._twin)
         return [summarize_machine(obj) for obj in found if obj is not None]
 
     def _peer(self) -> Object:
@@ -262,7 +275,13 @@ class Rounds:
     # Requests
 
     async def _create(self, resource: Resource, body: dict[str, object]) -> Object:
-        created = await self._stage.create(resource, body)
+        try:
+            created = await self._stage.create(resource, body)
+        except AlreadyExistsError:
+            message = (
+                f"{resource.kind} {self._twin.name} exists already; wait if it is of another rehearsal, or rename it"
+            )
+            raise Ended(Result.FAILED, Cause(Reason.NAME_TAKEN, message)) from None
         self._created[resource] = created.head
         return created
 

@@ -5,11 +5,12 @@ from __future__ import annotations
 import asyncio
 from collections.abc import Awaitable, Callable
 from contextlib import suppress
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from typing import Final
 
 from fivespot.cli.shared.cluster.session import Session
-from fivespot.runtime import Clock, ConflictError, Head, Informer, Key, Object, Resource
+from fivespot.lending.server_view import Servers, binding_of
+from fivespot.runtime import Change, Clock, ConflictError, Head, Informer, Key, Object, Resource
 from fivespot.runtime.resources import PODS
 
 from .network import fault_of, is_ready, is_running
@@ -39,6 +40,14 @@ class Stage:
     pods: Informer
     peer: Key
     cancelled: bool = False
+    servers: Servers = field(default_factory=Servers)
+
+    def index(self, change: Change) -> None:
+        """Keep ``servers`` up to date with a change of a ScheduledMachine."""
+        if (obj := self.machines.get(change.key)) is None:
+            self.servers.remove(change.key)
+        else:
+            self.servers.put(binding_of(obj))
 
     def check_not_cancelled(self) -> None:
         if self.cancelled:

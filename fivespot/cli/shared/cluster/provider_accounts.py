@@ -1,4 +1,4 @@
-"""Finds the ServiceAccounts of the Cluster API providers that read a Cluster's control plane, and k0smotron's workers."""
+"""Finds the ServiceAccounts of the providers that read a Cluster's control plane, and k0smotron's workers."""
 
 from __future__ import annotations
 

@@ -33,7 +33,8 @@ class Recorder:
         if request.header("user-agent") == "cli":
             if self.killed:
                 await asyncio.Event().wait()
-            self.requests.append((seen, request.body))
+            if not request.parameter("dryRun"):
+                self.requests.append((seen, request.body))
         for prefix, status in self.pod_status.items():
             if seen.resource == "pods/status" and seen.name.startswith(prefix):
                 body = json.loads(request.body)
@@ -69,6 +70,14 @@ class Theatre:
     def host(self, number):
         return self.lab._hosts[address(number)]
 
+    def lent(self):
+        """The servers on which the cluster's programs run."""
+
+        async def read():
+            return [number for number in range(1, 41) if self.host(number).running]
+
+        return self.rig.do(read())
+
     def rehearse(self, arguments):
         """Return the exit code, and the outcomes by the names of the servers."""
         self.result = self.rig.run(f"rehearse {arguments} --yes -o json")
@@ -83,6 +92,14 @@ class Theatre:
 
     def edit_template(self, **spec):
         self.rig.of(SETS, "lab").edit(template={"spec": spec})
+        self.rig.wait(10)
+
+    def copy(self, original, name, *, on, **changes):
+        """Add a ScheduledMachine like a host's, on a switch of its own."""
+        self.rig.of(MANUAL_SCHEDULES, name).add({"enabled": on})
+        spec = self.rig.of(SCHEDULED_MACHINES, original).get()["spec"]
+        schedule = {**spec["schedule"], "kind": MANUAL_SCHEDULES.kind, "name": name}
+        self.rig.of(SCHEDULED_MACHINES, name).add({**spec, "schedule": schedule, **changes})
         self.rig.wait(10)
 
     def meanwhile(self, work):

@@ -58,7 +58,7 @@ def test_a_server_that_passes_is_lent_twice_and_leaves_no_trace(theatre, tmp_pat
     assert (post.inboxes, theatre.rig.json("report")["rows"]) == ({}, report)
     theatre.lab.until(1, "19:05")
     assert theatre.rig.run("why sms/lab").exit_code == 0
-    assert theatre.host(1).running
+    assert theatre.lent() == [1, 2]
 
 
 @pytest.mark.contract("H1")
@@ -101,7 +101,7 @@ def test_each_fault_gets_its_cause_and_the_other_servers_pass(theatre, tmp_path)
         assert (cause in outcome["cause"], remedy in advice(outcome)) == (True, True), outcome
         # Of what is deleted, only the events are left.
         assert all("rehearsal" not in each["command"] or " events " in each["command"] for each in outcome["remedies"])
-    assert not any(theatre.host(number).running for number in range(1, 7))
+    assert theatre.lent() == []
     assert post.inboxes == {}
 
 
@@ -211,7 +211,6 @@ def test_forty_servers_take_less_than_twice_the_time_of_one(theatre):
         code, outcomes = theatre.rehearse(name)
         assert (code, len(outcomes), json.loads(theatre.result.stdout)["warnings"]) == (0, servers, [])
         times.append(theatre.seconds)
-    print(times)
     assert times[2] - times[1] < 2 * (times[1] - times[0])
 
 

@@ -1,0 +1,164 @@
+"""``rehearse`` writes nothing for a server that it must not lend, without consent, or without its rights."""
+
+import json
+
+import pytest
+
+from fivespot.api import names
+from fivespot.apiserver import StatusError
+from fivespot.apiserver.verbs.reviews import Reviews
+from fivespot.cli.setup.demo.sample import STAND_INS, embedded_spec
+from fivespot.lending.kinds import SCHEDULED_MACHINES
+from fivespot.providers.manual.provider import MANUAL_SCHEDULES
+from fivespot.runtime.resources import NODES, PODS
+from fivespot.testing.clusterapi import SIMULATED
+from fivespot.testing.clusterapi.core import CLUSTERS
+from fivespot.testing.faults import Rule
+
+pytestmark = pytest.mark.contract("H3")
+
+OLD_CHECK = 'grep -Eiq "machine-name=$(hostname -s)(,|$)" /run/kubeadm/kubeadm-join-config.yaml || exit 99'
+
+
+def reasons(theatre, arguments):
+    code, outcomes = theatre.rehearse(arguments)
+    assert (code, theatre.writes()) == (3, [])
+    assert {each["result"] for each in outcomes.values()} == {"skipped"}
+    return {name: each["reason"] for name, each in outcomes.items()}
+
+
+def test_a_server_that_somebody_has_claimed_is_skipped(theatre):
+    theatre.lend(*[{}] * 7)
+    theatre.lab.run("reclaim lab-1 --for 5m")
+    theatre.lab.run("reclaim lab-2 --from 12:25 --for 1h")
+    theatre.rig.of(SCHEDULED_MACHINES, "lab-3").edit(enabled=False)
+    theatre.rig.of(SCHEDULED_MACHINES, "lab-4").edit(killSwitch=True)
+    theatre.lab.run("hold lab-5 --for 1h")
+    theatre.copy("lab-6", "reclaiming", on=False)
+    theatre.lab.run("reclaim reclaiming --for 1h")
+    theatre.copy("lab-7", "lending", on=True)
+    theatre.recorder.requests.clear()
+    assert list(reasons(theatre, "sms/lab").values()) == [
+        "Reclaimed",
+        "Booked",
+        "ScheduleDisabled",
+        "KillSwitchActivated",
+        "Held",
+        "Reclaimed",
+        "Lent",
+    ]
+
+
+def test_a_server_is_skipped_from_shortly_before_its_night_until_it_is_back(theatre):
+    theatre.lend({})
+    theatre.lab.until(1, "18:31")
+    assert reasons(theatre, "lab-1") == {"lab-1": "OpensSoon"}
+    theatre.lab.until(1, "19:10")
+    assert reasons(theatre, "lab-1") == {"lab-1": "Lent"}
+    theatre.lab.until(2, "06:58")
+    assert reasons(theatre, "lab-1") == {"lab-1": "ScheduleActive"}
+
+
+def test_an_opening_or_a_booking_after_the_end_is_no_obstacle(theatre):
+    theatre.lend({})
+    theatre.lab.until(1, "18:31")
+    theatre.lab.run("reclaim lab-1 --from 18:55 --for 1h")
+    assert theatre.rehearse("lab-1 --for 20m")[0] == 0
+
+
+def test_a_spec_that_no_twin_could_lend_is_skipped(theatre):
+    theatre.lend({}, {}, {})
+    theatre.copy("lab-1", "cloud", on=False, infrastructureSpec=embedded_spec(SIMULATED.machine, {"address": "a"}))
+    theatre.copy("lab-2", "pooled", on=False, infrastructureSpec=embedded_spec(STAND_INS.machine, {"pool": "racks"}))
+    checking = embedded_spec(STAND_INS.bootstrap, {"preKubeadmCommands": [OLD_CHECK]})
+    theatre.copy("lab-3", "checking", on=False, bootstrapSpec=checking)
+    expected = {"cloud": "NoAddress", "pooled": "NoAddress", "checking": "MachineNameCheck"}
+    assert reasons(theatre, "cloud pooled checking") == expected
+
+
+def test_a_server_with_two_names_is_rehearsed_once(theatre):
+    theatre.lend({})
+    theatre.copy("lab-1", "second", on=False)
+    code, outcomes = theatre.rehearse("lab-1 second")
+    assert (code, outcomes["lab-1"]["result"], outcomes["second"]["reason"]) == (3, "passed", "SameServer")
+
+
+def test_somebody_elses_object_with_the_twins_name_is_left_alone(theatre):
+    theatre.lend({}, {})
+    theatre.copy("lab-2", "lab-1-rehearsal", on=False)
+    before = theatre.rig.of(SCHEDULED_MACHINES, "lab-1-rehearsal").get()
+    code, outcomes = theatre.rehearse("lab-1")
+    assert (code, outcomes["lab-1"]["reason"], theatre.left()) == (1, "NameTaken", [])
+    assert theatre.rig.of(SCHEDULED_MACHINES, "lab-1-rehearsal").get() == before
+    assert "overrides" not in theatre.rig.of(MANUAL_SCHEDULES, "lab-1-rehearsal").get()["spec"]
+
+
+@pytest.mark.contract("H5")
+def test_it_names_the_servers_and_lends_them_only_after_a_yes(theatre):
+    theatre.lend({}, {})
+    assert "--yes" in theatre.rig.refusal("rehearse sms/lab")
+    declined = theatre.answer("sms/lab", "")
+    assert ("lab-1, lab-2" in declined.stderr, declined.exit_code != 0, theatre.writes()) == (True, True, [])
+    assert theatre.answer("sms/lab", "y").exit_code == 0
+
+
+@pytest.mark.contract("H5")
+def test_all_missing_rights_are_named_at_once(theatre, monkeypatch):
+    def review(self, group, kind, spec):
+        asked = spec["resourceAttributes"]
+        return {"allowed": (asked["verb"], asked["resource"]) not in {("delete", "manualschedules"), ("list", "nodes")}}
+
+    theatre.lend({})
+    monkeypatch.setattr(Reviews, "_status", review)
+    refusal = theatre.rig.refusal("rehearse lab-1 --yes")
+    assert ("delete manualschedules" in refusal, "list nodes" in refusal, "pods" in refusal) == (True, True, False)
+    assert theatre.writes() == []
+
+
+@pytest.mark.contract("H5")
+def test_the_rights_that_it_asks_for_are_all_that_it_needs(theatre):
+    theatre.lend({})
+    assert theatre.rehearse("lab-1")[0] == 0
+    asked = [
+        json.loads(body)["spec"]["resourceAttributes"]
+        for seen, body in theatre.recorder.requests
+        if "review" in seen.resource
+    ]
+    needed = {
+        (seen.verb, seen.resource)
+        for seen, _ in theatre.recorder.requests
+        if seen.verb in ("watch", "create", "patch", "delete")
+    }
+    assert needed - {(each["verb"], each["resource"]) for each in asked} == {("create", "selfsubjectaccessreviews")}
+
+
+@pytest.mark.contract("H5")
+def test_a_refusal_by_an_admission_policy_comes_before_anything_is_written(theatre):
+    class Refuse:
+        async def apply(self, request, handler):
+            return StatusError(403, "Forbidden", "you may not create machines.cluster.x-k8s.io").response()
+
+    theatre.lend({})
+    theatre.rig.cluster.faults.clear()
+    theatre.rig.cluster.faults.add(Rule(Refuse(), verb="create", resource="scheduledmachines"), Rule(theatre.recorder))
+    assert "may not create machines" in theatre.rig.refusal("rehearse lab-1 --yes")
+    assert theatre.writes() == []
+
+
+def test_what_would_fail_every_server_is_refused_ahead(theatre):
+    theatre.lend({})
+    assert "at least 5m" in theatre.rig.refusal("rehearse lab-1 --yes --for 4m")
+    assert "24h" in theatre.rig.refusal("rehearse lab-1 --yes --for 25h")
+    theatre.rig.of(NODES, "permanent", "").edit(unschedulable=True)
+    assert "no permanent node" in theatre.rig.refusal("rehearse lab-1 --yes")
+    theatre.rig.of(CLUSTERS, "prod").annotate({names.ANNOTATION_CONNECT: "the uid of another cluster"})
+    assert "--workload-kubeconfig" in theatre.rig.refusal("rehearse lab-1 --yes")
+    assert theatre.writes() == []
+
+
+def test_the_peer_never_runs_on_a_lent_node(theatre):
+    theatre.lend({}, {})
+    theatre.copy("lab-2", "always", on=True)
+    theatre.rig.wait(120)
+    assert theatre.rehearse("lab-1")[0] == 0
+    assert theatre.created(PODS)[0]["spec"]["nodeName"] == "permanent"
