@@ -63,6 +63,8 @@ _CLUSTERS = Resource(MACHINES.group, MACHINES.version, "clusters", "Cluster")
 _SECRETS = Resource("", "v1", "secrets", "Secret")
 _PROVISIONED = {"initialization": {"provisioned": True}}
 _SSH_FAILED = 255
+_KEY_REFUSED = "ssh: handshake failed: ssh: unable to authenticate, attempted methods [none publickey]"
+"""The words of Go's SSH library, which k0smotron reports. OpenSSH has others."""
 _WORKERS = 5
 _K0S_CLEAN_UP = ("systemctl stop k0sworker", "k0s reset")
 _log = logging.getLogger("remotemachine")
@@ -169,7 +171,8 @@ async def over_ssh(programs: Path, spec: RemoteMachineSpec, key: str, script: st
             if process.returncode is None:
                 process.kill()
     if process.returncode == _SSH_FAILED:
-        raise Unreachable(f"failed to connect to host: {errors.decode(errors='replace')[-200:]}")
+        said = _KEY_REFUSED if b"Permission denied (publickey" in errors else errors.decode(errors="replace")[-200:]
+        raise Unreachable(f"failed to connect to host: {said}")
     if process.returncode:
         _log.warning("a command failed, with this output: %s", output.decode(errors="replace")[-2000:])
         raise ScriptFailed(f"failed to run command: Process exited with status {process.returncode}")

@@ -78,7 +78,8 @@ def rehearse(**options: Unpack[_Options]) -> None:
     \b
     You need these rights, all but the last in the servers' namespace:
       get, list, watch, create, patch and delete on ScheduledMachines
-      list, create, patch and delete on ManualSchedules, and get on the servers' schedules
+      get, list, create, patch and delete on ManualSchedules
+      get on the servers' schedules, and for full remedies on what why reads
       what any new ScheduledMachine needs, such as create on Machines and RemoteMachines
       list, watch, create and delete on Pods
       list on Nodes

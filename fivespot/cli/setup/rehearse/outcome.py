@@ -7,6 +7,7 @@ from typing import Any, NamedTuple
 
 from fivespot.runtime import Key
 from fivespot.views.explanation.verdict import Remedy
+from fivespot.views.wording import sentence
 
 
 class Result(StrEnum):
@@ -57,7 +58,7 @@ class Outcome(NamedTuple):
             "round": self.round,
             "step": self.step and self.step.value,
             "reason": self.cause and self.cause.reason,
-            "cause": self.cause and self.cause.message,
+            "cause": self.cause and sentence(self.cause.message),
             "remedies": [remedy.to_json() for remedy in self.cause.remedies] if self.cause else [],
         }
 

@@ -34,7 +34,7 @@ _SHORTEST_USE: Final = timedelta(minutes=2)
 """No two lendings fit into less."""
 _RIGHTS: Final = {
     SCHEDULED_MACHINES: ("get", "list", "watch", "create", "patch", "delete"),
-    MANUAL_SCHEDULES: ("list", "create", "patch", "delete"),
+    MANUAL_SCHEDULES: ("get", "list", "create", "patch", "delete"),
 }
 _WORKLOAD_RIGHTS: Final = {PODS: ("list", "watch", "create", "delete"), NODES: ("list",)}
 

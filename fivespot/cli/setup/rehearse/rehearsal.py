@@ -130,7 +130,7 @@ async def _wait_for_peer(stage: Stage) -> None:
 
 async def _remove_peer(stage: Stage, peer: Head) -> None:
     try:
-        await stage.delete(PODS, peer)
+        await stage.remove(PODS, peer)
     except FivespotError as error:
         warn(f"Pod {stage.peer} is left, and the next rehearsal finds it: {error}")
 
@@ -143,7 +143,7 @@ async def _remove_earlier(stage: Stage, plan: Plan, earlier: Earlier) -> dict[st
             if resource != PODS and head.name in left:
                 left[head.name].append((resource, head))
             elif found in earlier.replaced:
-                await stage.delete(resource, head)
+                await stage.remove(resource, head)
     return left
 
 

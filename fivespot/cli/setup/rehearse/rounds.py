@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Callable, Sequence
+from contextlib import suppress
 from datetime import timedelta
 from typing import Final
 
@@ -19,6 +20,7 @@ from fivespot.lending.status import text_at
 from fivespot.providers.manual.provider import MANUAL_SCHEDULES
 from fivespot.runtime import (
     AlreadyExistsError,
+    ConflictError,
     FivespotError,
     Head,
     Key,
@@ -41,7 +43,7 @@ from .network import OTHER_CLUSTER, START_LIMIT, is_ready, probe_pod
 from .obstacles import claimed, in_use, siblings_of
 from .outcome import Cause, Ended, Outcome, Result, Step
 from .stage import FIELD_MANAGER, LOOK_INTERVAL, Stage
-from .twin import TAINT, closed_schedule, handback_start, opening, twin_key, twin_of
+from .twin import TAINT, Json, closed_schedule, handback_start, opening, twin_key, twin_of
 
 ROUNDS: Final = 2
 _FAULTS: Final = (Code.FAILED, Code.LATE, Code.NOT_LAUNCHABLE, Code.HELD)
@@ -147,7 +149,7 @@ class Rounds:
         """Remove the objects of a round. A twin that is deleted hands its server back, also without this command."""
         for resource in (SCHEDULED_MACHINES, MANUAL_SCHEDULES, PODS):
             if (head := self._created.get(resource)) is not None:
-                await self._stage.delete(resource, head)
+                await self._stage.remove(resource, head)
                 if resource == SCHEDULED_MACHINES:
                     await self._wait_until_gone(head)
                 del self._created[resource]
@@ -217,8 +219,7 @@ class Rounds:
         """:raises Ended: the rehearsal must not go on."""
         obj = self._stage.machines.get(self._twin)
         if obj is None or obj.head.deleting or obj.head.uid != self._created[SCHEDULED_MACHINES].uid:
-            message = f"somebody, or another rehearsal, has deleted {self._twin.name}"
-            raise Ended(Result.INTERRUPTED, Cause(Want.DELETED, message))
+            raise self._replaced()
         twin = summarize_machine(obj)
         self._check_may_lend(twin)
         return twin
@@ -274,7 +275,7 @@ class Rounds:
 
     # Requests
 
-    async def _create(self, resource: Resource, body: dict[str, object]) -> Object:
+    async def _create(self, resource: Resource, body: Json) -> Object:
         try:
             created = await self._stage.create(resource, body)
         except AlreadyExistsError:
@@ -285,10 +286,20 @@ class Rounds:
         self._created[resource] = created.head
         return created
 
-    async def _patch(self, resource: Resource, head: Head, change: dict[str, dict[str, object]]) -> None:
-        """Change the object with this uid, whatever its controller has written to it since."""
-        patch = merge_patch({**change, "metadata": {**change.get("metadata", {}), "uid": head.uid}})
-        await self._stage.session.client.patch(resource, self._twin, patch, field_manager=FIELD_MANAGER)
+    async def _patch(self, resource: Resource, head: Head, change: Json) -> None:
+        """Change an object that its controller writes too."""
+        client = self._stage.session.client
+        while (current := await client.get(resource, self._twin)).head.uid == head.uid:
+            self._stage.check_not_cancelled()
+            with suppress(ConflictError):
+                await client.patch(resource, self._twin, merge_patch(change, current.head), field_manager=FIELD_MANAGER)
+                return
+            await asyncio.sleep(LOOK_INTERVAL)
+        raise self._replaced()
+
+    def _replaced(self) -> Ended:
+        message = f"somebody, or another rehearsal, has deleted {self._twin.name}"
+        return Ended(Result.INTERRUPTED, Cause(Want.DELETED, message))
 
 
 def _is_unattended(explanation: Explanation) -> bool:

@@ -56,7 +56,7 @@ class Stage:
     async def create(self, resource: Resource, body: Json) -> Object:
         return await self._session_of(resource).client.create(resource, body, field_manager=FIELD_MANAGER)
 
-    async def delete(self, resource: Resource, head: Head) -> None:
+    async def remove(self, resource: Resource, head: Head) -> None:
         # Another run may have the name by now.
         with suppress(ConflictError):
             await self._session_of(resource).client.delete(resource, Key(head.namespace, head.name), uid=head.uid)

@@ -14,7 +14,7 @@ from fivespot.lending.inputs import read_terms
 from fivespot.lending.kinds import SCHEDULED_MACHINES
 from fivespot.lending.status import Status, items_at, mapping_at
 from fivespot.providers.manual.provider import MANUAL_SCHEDULES
-from fivespot.runtime import Key, Object, Resource
+from fivespot.runtime import Key, Object, Resource, owner_reference
 from fivespot.runtime.objects import rfc3339
 
 Json = dict[str, Any]
@@ -84,7 +84,6 @@ def closed_schedule(original: Key, run: Run) -> Json:
 
 def opening(twin: Object, run: Run) -> Json:
     """Return the patch that opens the schedule until the end of the run, and lets it go with the twin."""
-    kind = SCHEDULED_MACHINES
-    owner = {"apiVersion": kind.api_version, "kind": kind.kind, "name": twin.key.name, "uid": twin.head.uid}
+    owner = owner_reference(SCHEDULED_MACHINES, twin, controller=False, block=False)
     override = {"name": "rehearsal", "active": True, "until": rfc3339(run.end), "reason": "fivespot rehearse"}
     return {"metadata": {"ownerReferences": [owner]}, "spec": {"overrides": [override]}}

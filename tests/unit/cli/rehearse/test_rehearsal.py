@@ -2,14 +2,17 @@
 
 import asyncio
 import json
+from dataclasses import replace
 
 import pytest
 
 from fivespot.cli.setup.demo.sample import STAND_INS
 from fivespot.cli.setup.rehearse.twin import twin_key
+from fivespot.cli.shared.cluster import flags
 from fivespot.lending.kinds import SCHEDULED_MACHINES
 from fivespot.runtime import Key
 from fivespot.runtime.resources import CLUSTER_ROLE_BINDINGS, DEPLOYMENTS, PODS
+from fivespot.testing.faults import Rule
 
 DIAL = "failed to connect to host: not connected: client connect: ssh dial:"
 NOT_REACHED = {"phase": "Running"}
@@ -177,6 +180,33 @@ def test_a_peer_that_does_not_start_blames_no_server(theatre):
     theatre.recorder.pod_status = {"rehearsal-": waiting("ErrImagePull")}
     assert "Node permanent cannot pull" in theatre.rig.refusal("rehearse lab-1 --yes")
     assert (theatre.created(SCHEDULED_MACHINES), theatre.left()) == ([], [])
+
+
+def test_the_pods_run_where_the_workload_kubeconfig_says(theatre, monkeypatch):
+    async def connect(*, kubeconfig, **_):
+        return replace(theatre.rig.cluster.connect("cli"), namespace="jobs" if kubeconfig else "default")
+
+    monkeypatch.setattr(flags, "connect", connect)
+    theatre.rig.do(theatre.rig.cluster.namespace("jobs"))
+    theatre.lend({})
+    assert theatre.rehearse("lab-1 --workload-kubeconfig other.conf")[0] == 0
+    assert [pod["metadata"]["namespace"] for pod in theatre.created(PODS)] == ["jobs"] * 3
+    assert theatre.rig.do(theatre.client.list(PODS, "jobs")) == []
+
+
+def test_no_pod_is_put_on_another_clusters_node_of_the_same_name(theatre):
+    class OtherNodes:
+        async def apply(self, request, handler):
+            response = await theatre.recorder.apply(request, handler)
+            if request.header("user-agent") != "cli":
+                return response
+            return replace(response, body=response.body.replace(b"simulated:///", b"elsewhere:///"))
+
+    theatre.lend({})
+    theatre.rig.cluster.faults.clear()
+    theatre.rig.cluster.faults.add(Rule(OtherNodes(), verb="list", resource="nodes"), Rule(theatre.recorder))
+    code, outcomes = theatre.rehearse("lab-1")
+    assert (code, outcomes["lab-1"]["reason"], len(theatre.created(PODS))) == (1, "OtherCluster", 1)
 
 
 def test_the_text_has_a_line_for_each_server(theatre):

@@ -1,16 +1,15 @@
 """``rehearse`` writes nothing for a server that it must not lend, without consent, or without its rights."""
 
-import json
-
 import pytest
 
 from fivespot.api import names
 from fivespot.apiserver import StatusError
 from fivespot.apiserver.verbs.reviews import Reviews
-from fivespot.cli.setup.demo.sample import STAND_INS, embedded_spec
+from fivespot.cli.setup.demo.sample import HOURS, STAND_INS, embedded_spec
 from fivespot.lending.kinds import SCHEDULED_MACHINES
 from fivespot.providers.manual.provider import MANUAL_SCHEDULES
 from fivespot.runtime.resources import NODES, PODS
+from fivespot.testing.cluster.rights import Rights
 from fivespot.testing.clusterapi import SIMULATED
 from fivespot.testing.clusterapi.core import CLUSTERS
 from fivespot.testing.faults import Rule
@@ -116,20 +115,30 @@ def test_all_missing_rights_are_named_at_once(theatre, monkeypatch):
 
 
 @pytest.mark.contract("H5")
-def test_the_rights_that_it_asks_for_are_all_that_it_needs(theatre):
-    theatre.lend({})
-    assert theatre.rehearse("lab-1")[0] == 0
-    asked = [
-        json.loads(body)["spec"]["resourceAttributes"]
-        for seen, body in theatre.recorder.requests
-        if "review" in seen.resource
+def test_the_rights_that_the_help_states_suffice_for_a_pass_and_for_a_cause(theatre):
+    def rule(resource, verbs):
+        return {"apiGroups": [resource.group], "resources": [resource.plural], "verbs": verbs.split()}
+
+    in_namespace = [
+        rule(SCHEDULED_MACHINES, "get list watch create patch delete"),
+        rule(MANUAL_SCHEDULES, "get list create patch delete"),
+        rule(HOURS, "get"),
+        rule(PODS, "list watch create delete"),
     ]
-    needed = {
-        (seen.verb, seen.resource)
-        for seen, _ in theatre.recorder.requests
-        if seen.verb in ("watch", "create", "patch", "delete")
-    }
-    assert needed - {(each["verb"], each["resource"]) for each in asked} == {("create", "selfsubjectaccessreviews")}
+    reviews = {"apiGroups": ["authorization.k8s.io"], "resources": ["selfsubjectaccessreviews"], "verbs": ["create"]}
+    rights = theatre.rig.cluster._rights["cli"] = Rights("cli")
+    rights.bind(
+        [
+            {"kind": "Role", "metadata": {"namespace": "default"}, "rules": in_namespace},
+            {"kind": "ClusterRole", "rules": [rule(NODES, "list"), reviews]},
+        ],
+        owner_rights=True,
+    )
+    theatre.lend({}, {})
+    theatre.lab.set_fault(2, "off")
+    _, outcomes = theatre.rehearse("lab-1 lab-2")
+    assert (outcomes["lab-1"]["result"], theatre.left()) == ("passed", [])
+    assert "off or unreachable" in outcomes["lab-2"]["cause"]
 
 
 @pytest.mark.contract("H5")
