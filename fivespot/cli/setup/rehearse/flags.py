@@ -73,7 +73,8 @@ def rehearse(**options: Unpack[_Options]) -> None:
     kill switch, is booked or opens within --for, or checks its machine-name in preKubeadmCommands. If such a cause
     arises meanwhile, the server is handed back at once.
 
-    Ctrl-C hands all servers back and cleans up. If the command is killed, doctor and the next run find what is left.
+    Ctrl-C hands all servers back and cleans up. It first gives a join that is under way three minutes to end. If the
+    command is killed, doctor and the next run find what is left.
 
     \b
     You need these rights, all but the last in the servers' namespace:

@@ -81,7 +81,7 @@ async def run_rehearsal(
         finally:
             work.cancel()
     # Outside of the caches, whose task groups would wrap an error.
-    return Finished(work.result(), stage.cancelled)
+    return Finished(work.result(), stage.cancelled is not None)
 
 
 async def _wait_through_ctrl_c(stage: Stage, work: asyncio.Task[list[Outcome]], show: Callable[[str], None]) -> None:
@@ -90,9 +90,12 @@ async def _wait_through_ctrl_c(stage: Stage, work: asyncio.Task[list[Outcome]], 
     except asyncio.CancelledError:
         if (task := asyncio.current_task()) is not None:
             task.uncancel()
-        stage.cancelled = True
+        stage.cancelled = stage.clock.now()
         show("")
-        warn("handing the servers back; after a second Ctrl-C, fivespot doctor finds what is left")
+        warn(
+            "handing the servers back, each once its join is over; after a second Ctrl-C they are back within --for, "
+            "and fivespot doctor finds what is left"
+        )
         await asyncio.wait([work])
 
 

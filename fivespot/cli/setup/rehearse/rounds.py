@@ -49,6 +49,8 @@ ROUNDS: Final = 2
 _FAULTS: Final = (Code.FAILED, Code.LATE, Code.NOT_LAUNCHABLE, Code.HELD)
 _MARGIN: Final = timedelta(seconds=10)
 """Before the controller's own hand-back, after which a status no longer says what the join was waiting for."""
+_JOIN_PATIENCE: Final = timedelta(minutes=3)
+"""After Ctrl-C. A guarded join that is called off is an unconfirmed hand-back (B18.12), of which owners are told."""
 _HANDOVER: Final = 3.0
 """Seconds in which the controller passes the unconfirmed hand-backs of a deleted twin to the original (B18.11)."""
 _OUT_OF_TIME: Final = "OutOfTime"
@@ -226,7 +228,7 @@ class Rounds:
 
     def _check_may_lend(self, *twin: LendingSummary) -> None:
         stage = self._stage
-        stage.check_not_cancelled()
+        stage.check_not_cancelled(_JOIN_PATIENCE if any(map(_is_joining_with_guard, twin)) else timedelta())
         lenders = self._lenders()
         if not lenders or lenders[0].uid != self._original.head.uid or lenders[0].inputs.deleting:
             raise Ended(Result.INTERRUPTED, Cause(Want.DELETED, "its ScheduledMachine was deleted"))
@@ -300,6 +302,11 @@ class Rounds:
     def _replaced(self) -> Ended:
         message = f"somebody, or another rehearsal, has deleted {self._twin.name}"
         return Ended(Result.INTERRUPTED, Cause(Want.DELETED, message))
+
+
+def _is_joining_with_guard(twin: LendingSummary) -> bool:
+    status = twin.status
+    return status.has_machine and not status.node and status.host is not None and status.host.guarded
 
 
 def _is_unattended(explanation: Explanation) -> bool:

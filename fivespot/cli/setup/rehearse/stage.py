@@ -6,6 +6,7 @@ import asyncio
 from collections.abc import Awaitable, Callable
 from contextlib import suppress
 from dataclasses import dataclass, field
+from datetime import datetime, timedelta
 from typing import Final
 
 from fivespot.cli.shared.cluster.session import Session
@@ -28,7 +29,7 @@ class Stage:
 
     :param workload: the cluster that the servers join, which has the Pods.
     :param clock: shows the API server's time.
-    :param cancelled: the user has pressed Ctrl-C.
+    :param cancelled: when the user has pressed Ctrl-C.
     """
 
     session: Session
@@ -39,7 +40,7 @@ class Stage:
     machines: Informer
     pods: Informer
     peer: Key
-    cancelled: bool = False
+    cancelled: datetime | None = None
     servers: Servers = field(default_factory=Servers)
 
     def index(self, change: Change) -> None:
@@ -49,8 +50,8 @@ class Stage:
         else:
             self.servers.put(binding_of(obj))
 
-    def check_not_cancelled(self) -> None:
-        if self.cancelled:
+    def check_not_cancelled(self, patience: timedelta = timedelta()) -> None:
+        if self.cancelled is not None and self.cancelled + patience <= self.clock.now():
             raise Ended(Result.INTERRUPTED, Cause("Cancelled", "you have pressed Ctrl-C"))
 
     async def create(self, resource: Resource, body: Json) -> Object:

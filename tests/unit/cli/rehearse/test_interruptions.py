@@ -106,6 +106,26 @@ def test_ctrl_c_hands_all_servers_back_and_leaves_nothing(lent, tmp_path):
 
 
 @pytest.mark.contract("H6")
+def test_ctrl_c_during_a_join_alarms_no_owner_unless_that_join_hangs(theatre, tmp_path):
+    async def interrupt():
+        await asyncio.sleep(30)
+        await press_ctrl_c()
+
+    theatre.lend({}, {"create": "Never"})
+    post = theatre.rig.do(theatre.lab.turn_messages_on(tmp_path))
+    theatre.meanwhile(interrupt())
+    begun = theatre.seconds
+    code, outcomes = theatre.rehearse("sms/lab")
+    assert (code, theatre.seconds - begun < 240, theatre.lent(), theatre.left()) == (130, True, [], [])
+    assert [[each["code"] for each in outcome["remedies"]] for outcome in outcomes.values()] == [
+        [],
+        ["ConfirmHandback"],
+    ]
+    theatre.rig.wait(300)
+    assert post.inboxes.keys() == {"chat", "ben@example.com"}
+
+
+@pytest.mark.contract("H6")
 def test_ctrl_c_before_the_peer_runs_lends_nothing(lent):
     lent.recorder.pod_status = {"rehearsal-": SLOW_POD}
     once_lent(lent, press_ctrl_c, servers=0)
