@@ -1,6 +1,7 @@
 """``fivespot rehearse`` tells the faults of real hosts apart, on Flannel and kube-proxy."""
 
 import json
+import signal
 import subprocess
 
 import pytest
@@ -29,15 +30,33 @@ WAITING_POD = {
 }
 
 
+def command_for(*hosts):
+    return ["fivespot", "rehearse", *(host.name for host in hosts), "--yes", "--image", IMAGE, "-o", "json"]
+
+
+def abandon_a_rehearsal(user, host):
+    """Press Ctrl-C twice during the join, and follow the advice of doctor."""
+    with subprocess.Popen(command_for(host), env=user.environment, stderr=subprocess.PIPE, text=True) as process:
+        user.run(f"kubectl wait --for=create machine/{host.name}-rehearsal --timeout=2m")
+        process.send_signal(signal.SIGINT)
+        next(line for line in process.stderr if "Ctrl-C" in line)
+        process.send_signal(signal.SIGINT)
+        assert (process.wait(60), "Traceback" in process.stderr.read()) == (130, False)
+    user.run(f"kubectl wait sm/{host.name}-rehearsal --for=condition=MachineReady --timeout=170s")
+    [check] = json.loads(user.run("fivespot doctor --check orphans -o json"))["checks"]
+    user.run(check["notes"][0]["command"])
+    assert (list_processes(host).of_cluster, host.name in user.nodes()) == ([], False)
+
+
 def rehearse(user, *hosts):
-    command = ["fivespot", "rehearse", *(host.name for host in hosts), "--yes", "--image", IMAGE, "-o", "json"]
+    command = command_for(*hosts)
     done = subprocess.run(command, env=user.environment, capture_output=True, text=True, timeout=1500, check=False)
     assert done.stdout, done.stderr
     return done.returncode, {each["machine"].partition("/")[2]: each for each in json.loads(done.stdout)["servers"]}
 
 
 @pytest.mark.timeout(2400)
-@pytest.mark.contract("H1", "H2", "H4")
+@pytest.mark.contract("H1", "H2", "H4", "H6")
 def test_a_wrong_key_a_closed_tunnel_and_a_server_that_is_off_fail_and_the_sound_one_passes(tmp_path):
     with office(tmp_path, hosts=6) as lab:
         user = lab.user
@@ -77,3 +96,6 @@ def test_a_wrong_key_a_closed_tunnel_and_a_server_that_is_off_fail_and_the_sound
 
         closed.run("iptables -I INPUT -p udp --dport 8472 -j ACCEPT")
         assert rehearse(user, closed)[0] == 0
+
+        abandon_a_rehearsal(user, sound)
+        assert user.run(f"kubectl get sm,manualschedules -l {names.LABEL_REHEARSAL} -o name") == ""
