@@ -139,7 +139,7 @@ def test_operators_and_owners_are_told_by_an_account_that_writes_only_its_own_st
     used = {(each["objectRef"]["resource"], each["verb"]) for each in requests if "objectRef" in each}
     used |= {(each["objectRef"]["resource"], "create") for each in select(requests, code=201)}
     # An informer lists only on a server that cannot stream the first objects in a watch.
-    used.add(("scheduledmachines", "list"))
+    used |= {("scheduledmachines", "list"), ("scheduledcapacities", "list")}
     roles = [body for body in SHIPPED if "rules" in body and not body["metadata"]["name"].endswith("metrics-auth")]
     rules = [rule for role in roles for rule in role["rules"]]
     assert used == {(resource, verb) for rule in rules for resource in rule["resources"] for verb in rule["verbs"]}

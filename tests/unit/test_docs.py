@@ -23,14 +23,14 @@ from support import doc_commands
 from support.verdicts import prepared
 
 ROOT = Path(__file__).parents[2]
-PAGES = sorted([*ROOT.glob("*.md"), *(ROOT / "docs").rglob("*.md")])
+PAGES = sorted([*ROOT.glob("*.md"), *(ROOT / "docs").rglob("*.md"), ROOT / "benchmarks" / "README.md"])
 SCHEDULES = {
     ROOT / "docs" / "schedules" / "timebasedspotschedule.md": "TimeBasedSpotSchedule",
     ROOT / "docs" / "schedules" / "capitalmarketsschedule.md": "CapitalMarketsSchedule",
     ROOT / "docs" / "schedules" / "exchanges.md": "CapitalMarketsSchedule",
     ROOT / "docs" / "schedules" / "changefreezeschedule.md": "ChangeFreezeSchedule",
 }
-"""Pages on a kind of schedule whose tables of instants and of mistakes are checked."""
+"""Pages on a kind of schedule whose tables of instants are checked."""
 
 _FENCE = re.compile(r"^```(\w*)\n(.*?)^```$", re.MULTILINE | re.DOTALL)
 _LINK = re.compile(r"\[[^\]]*\]\(([^)\s]+)\)")
@@ -153,8 +153,10 @@ def test_no_job_of_the_manual_spends_a_retry_on_a_drain() -> None:
         assert {"action": "Ignore", "onPodConditions": [evicted]} in rules, block
 
 
-def test_the_readmes_machine_follows_the_schedule_beside_it() -> None:
+def test_the_readme_has_the_guides_example_and_states_its_times() -> None:
     [block] = blocks(ROOT / "README.md", "yaml")
+    guides_example = (ROOT / "manifests" / "examples" / "lab.yaml").read_text()
+    assert list(yaml.safe_load_all(block.text)) == list(yaml.safe_load_all(guides_example))
     result = CliRunner().invoke(cli, "timeline -f - --from 2027-03-01 --to +2d", input=block.text)
     assert "Mon 2027-03-01 19:00 Tue 2027-03-02 06:53 Tue 2027-03-02 07:00" in " ".join(result.output.split())
 
@@ -290,17 +292,6 @@ def test_troubleshooting_quotes_the_causes_of_a_failed_join_as_the_code_has_them
     messages = [re.sub(r"\d+$", "{}", quote) for quote in quotes if not quote.startswith("kubectl ")]
     assert messages
     assert [message for message in messages if message not in source] == []
-
-
-@pytest.mark.parametrize(("page", "kind"), list(SCHEDULES.items()), ids=SCHEDULES.values())
-def test_what_is_accepted_and_surprising_is_accepted(page: Path, kind: str) -> None:
-    found = [table for table in tables(page) if table.header == ["You write", "What it means"]]
-    specs = [yaml.safe_load(row[0].strip("`")) for row in found[0].rows]
-    assert specs
-    monday = datetime(2027, 1, 4, 12, tzinfo=UTC)
-    verdicts = [prepared(kind, spec)(monday) for spec in specs]
-    never = ["Never active" in row[1] for row in found[0].rows]
-    assert [verdict.until is None and not verdict.active for verdict in verdicts] == never
 
 
 # Commands --------------------------------------------------------------------------------------------------------

@@ -7,6 +7,7 @@ import pytest
 
 from fivespot.history.record import read_history
 from fivespot.runtime.objects import rfc3339
+from fivespot.testing.faults import Rule
 from support.capacities import MAX_SIZE, MIN_SIZE, POOLS, RANGES, TIDE, pool, scaling
 from support.pools import TIDES, replicas_of, running, shown, world
 
@@ -43,6 +44,7 @@ async def test_the_greatest_active_peak_counts_only_while_the_pool_is_wanted():
             assert replicas_of(rig) == size
         assert rig.status["size"] == {"min": 8, "max": 8, "cause": "Peak", "name": "a"}
         assert "corrections" not in rig.status
+        assert any("at 8, by peak a" in each["note"] for each in rig.events("ScheduleActive"))
         rig.of(TIDES, "a").delete()
         await asyncio.sleep(2)
         assert (replicas_of(rig), rig.state("PeaksResolved")) == (8, ("False", "ProviderNotFound"))
@@ -171,3 +173,42 @@ async def test_a_range_from_zero_without_a_node_has_no_hours_and_no_missed_start
         await say(rig, "tide", False)
         [totals] = read_history(rig.status["history"]).totals(rig.cluster.clock.now()).values()
         assert (totals.ready_seconds, totals.activations, totals.missed_starts) == (0, 1, 0)
+
+
+@pytest.mark.contract("E1", "E11")
+async def test_growth_to_the_inactive_size_is_seen_within_ten_seconds():
+    async with running(scaling(capacity={"activeValue": 5, "inactiveValue": 2}), active=False) as rig:
+        rig.of(POOLS).patch(status={"replicas": 2, "readyReplicas": 2})
+        await asyncio.sleep(11)
+        assert rig.status["readyReplicas"] == 2
+
+
+@pytest.mark.contract("E16")
+@pytest.mark.parametrize("deleted", [False, True])
+async def test_the_next_size_is_tentative_while_a_peak_holds_its_last_verdict(deleted):
+    async with running(peaked(a=20), active=False) as rig:
+        await say(rig, "tide", False, later(rig, 1000))
+        await say(rig, "a", True, None if deleted else later(rig, 10))
+        if deleted:
+            rig.of(TIDES, "a").delete()
+        await asyncio.sleep(120)
+        assert (rig.status["nextSize"]["max"], rig.status["nextSize"].get("tentative")) == (20, True)
+
+
+@pytest.mark.contract("E1")
+async def test_a_pool_at_rest_takes_two_reads_a_minute_and_no_write_whatever_its_peaks():
+    async with running(peaked(a=8, b=20)) as rig:
+        await say(rig, "a", True)
+        await say(rig, "b", False)
+        rig.of(POOLS).patch(status={"replicas": 8, "readyReplicas": 8})
+        await asyncio.sleep(90)
+        sent = []
+
+        class Counted:
+            async def apply(self, request, handler):
+                sent.append(request.method)
+                return await handler(request)
+
+        rig.cluster.faults.add(*(Rule(Counted(), verb=verb) for verb in ("get", "list", "patch", "create", "update")))
+        await asyncio.sleep(600)
+        assert sent == ["GET"] * 20
