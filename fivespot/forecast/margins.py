@@ -14,8 +14,7 @@ from typing import Final
 
 from fivespot.forecast.forecast import Interval
 from fivespot.forecast.schedules import Schedule, lending_verdicts
-from fivespot.providers.composite.markets import MARKET
-from fivespot.providers.composite.openings import has_default_margin
+from fivespot.providers.composite.member_kinds import MARKET, has_default_margin
 from fivespot.providers.registry import SHIPPED
 from fivespot.schedule.intervals import subtract
 

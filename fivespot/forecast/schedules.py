@@ -11,10 +11,10 @@ from typing import Any, Final
 from fivespot.api import names
 from fivespot.forecast.spec_fields import envelope_problems
 from fivespot.providers.capitalmarkets.updates import is_packaged, recorded_exchange
-from fivespot.providers.references import Target, negated_by, section, targets_of
 from fivespot.providers.registry import SHIPPED, shipped_provider
 from fivespot.providers.sdk import Provider
 from fivespot.providers.settings import ProviderSettings
+from fivespot.providers.targets import Target, negated_by, section, targets_of
 from fivespot.runtime import ConfigError, Key, Resource
 from fivespot.runtime.objects import group_of
 from fivespot.schedule import ScheduleError

@@ -21,12 +21,12 @@ from fivespot.forecast.forecast import LIMIT, SIGHT, DecisionFailed, Forecast, H
 from fivespot.forecast.schedules import Schedule, find
 from fivespot.forecast.spec_fields import unknown_fields, without_nulls
 from fivespot.providers.evaluator import Evaluator, Timer
-from fivespot.providers.references import section
 from fivespot.providers.sdk import Almanac, Context, EventNote, OverrideRecord, Provider, Verdict, apply_overrides
 from fivespot.providers.sdk.calendar_end import with_calendar_end
 from fivespot.providers.sdk.context import Index, NoDependencies
 from fivespot.providers.sdk.decider import DecisionFailure
 from fivespot.providers.sdk.status import SPEC_WARNINGS, stored_instant, stored_since
+from fivespot.providers.targets import section
 from fivespot.runtime import ConfigError, Key, Resource
 from fivespot.runtime.objects import rfc3339
 from fivespot.runtime.telemetry.logs import traceback_text

@@ -17,10 +17,10 @@ import msgspec
 from fivespot.contract import Reference, Resolution, object_missing, read_provider
 from fivespot.forecast.schedules import ProviderKinds, Schedule, find_object, followed_exchanges
 from fivespot.providers.evaluator import Evaluator
-from fivespot.providers.references import section
 from fivespot.providers.registry import shipped_resource
 from fivespot.providers.sdk import Context, Index, Verdict, apply_overrides
 from fivespot.providers.sdk.context import NoDependencies
+from fivespot.providers.targets import section
 from fivespot.runtime import Key, Resource
 from fivespot.verdicts.override_spec import read_records
 from fivespot.verdicts.overrides import Rule

@@ -8,11 +8,12 @@ from typing import Annotated, Any, ClassVar, Final
 from pydantic import Field
 
 from fivespot.api.names import GRANT_KIND, LABEL_CLUSTERCTL, LABEL_CLUSTERCTL_MOVE
-from fivespot.providers.references import KindName, ObjectName, Target, entries, section
+from fivespot.providers.references import KindName, ObjectName
 from fivespot.providers.registry import shipped_resource
 from fivespot.providers.sdk import ApiModel, Index
 from fivespot.providers.sdk.context import DependencyReader
 from fivespot.providers.settings import DNS_LABEL_PATTERN
+from fivespot.providers.targets import Target, entries, section
 from fivespot.runtime.crd import Column, CrdVersion, crd, list_map, matches
 
 GRANTS: Final = shipped_resource(GRANT_KIND)

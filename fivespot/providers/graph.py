@@ -6,10 +6,10 @@ from collections.abc import Collection, Iterable, Mapping
 from typing import Any, Final
 
 from fivespot.providers.grants import is_granted
-from fivespot.providers.references import LONGEST_CHAIN, Target, targets_of
 from fivespot.providers.registry import SHIPPED, shipped_resource
 from fivespot.providers.sdk import NoVerdict
 from fivespot.providers.sdk.context import DependencyReader
+from fivespot.providers.targets import LONGEST_CHAIN, Target, targets_of
 from fivespot.runtime import Key
 
 MAX_SCHEDULES: Final = 128

@@ -11,8 +11,8 @@ from typing import Any
 
 from fivespot.contract.warnings import INHERITED_WARNINGS, OWN_WARNINGS
 from fivespot.providers.graph import ReferenceGraph
-from fivespot.providers.references import Target, section
 from fivespot.providers.sdk.status import advice_text
+from fivespot.providers.targets import Target, section
 from fivespot.runtime.objects import Condition, find_condition
 
 

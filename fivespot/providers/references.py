@@ -1,29 +1,19 @@
-"""References from one schedule to another: their model, where specs hold them, and their failures."""
+"""References from one schedule to another: their model and their failures."""
 
 from __future__ import annotations
 
-from collections.abc import Mapping
 from dataclasses import replace
-from typing import Annotated, Any, ClassVar, Final, NamedTuple
+from typing import Annotated, ClassVar, Final
 
 from pydantic import Field
 
 from fivespot.api.types import DNS_SUBDOMAIN_PATTERN, KIND_PATTERN, ApiModel
-from fivespot.contract import PROVIDER_NOT_READY, STATUS_ACTIVE_MISSING, UNRESOLVED_RETRY, Reference
+from fivespot.contract import PROVIDER_NOT_READY, STATUS_ACTIVE_MISSING, UNRESOLVED_RETRY
 from fivespot.contract.resolution import describe_not_ready
 from fivespot.providers.registry import SHIPPED
 from fivespot.providers.sdk import UNREADABLE_PATIENCE, NoVerdict, Unreadable, Unresolved
 from fivespot.runtime.crd import matches
 from fivespot.verdicts.verdict import PartialOutlook
-
-LONGEST_CHAIN: Final = 8
-"""The most references in a row from one schedule."""
-
-_REFERENCE_FIELDS: Final = {
-    "CompositeSchedule": ("all", "any", "not", "of"),
-    "ManualSchedule": ("base",),
-    "MirroredSchedule": ("source",),
-}
 
 _KIND_MESSAGE: Final = "must be a kind such as TimeBasedSpotSchedule, in CamelCase"
 
@@ -55,50 +45,6 @@ class LocalReference(ApiModel):
     """Its kind, such as TimeBasedSpotSchedule; any kind of the group spotschedules.5spot.finos.org."""
     name: ObjectName
     """Its name."""
-
-
-class Target(NamedTuple):
-    """The schedule that a reference leads to."""
-
-    namespace: str
-    kind: str
-    name: str
-
-    def __str__(self) -> str:
-        return f"{self.kind}/{self.name}"
-
-    @property
-    def reference(self) -> Reference:
-        return Reference(self.kind, self.name)
-
-
-def section(body: Mapping[str, Any], name: str) -> Mapping[str, Any]:
-    """Return a field of an object, such as its spec; empty if that is not an object itself."""
-    found = body.get(name)
-    return found if isinstance(found, Mapping) else {}
-
-
-def entries(body: Mapping[str, Any], field: str) -> list[Mapping[str, Any]]:
-    """Return the objects in a field of a spec, which holds one or a list of them."""
-    found = section(body, "spec").get(field)
-    return [entry for entry in (found if isinstance(found, list) else [found]) if isinstance(entry, dict)]
-
-
-def targets_of(schedule: Target, body: Mapping[str, Any]) -> list[Target]:
-    """Return the schedules that the object of a schedule refers to, whether its spec is valid or not."""
-    found = []
-    for field in _REFERENCE_FIELDS.get(schedule.kind, ()):
-        for entry in entries(body, field):
-            namespace = (field == "source" and entry.get("namespace")) or schedule.namespace
-            kind, name = entry.get("kind"), entry.get("name")
-            if isinstance(namespace, str) and isinstance(kind, str) and isinstance(name, str):
-                found.append(Target(namespace, kind, name))
-    return found
-
-
-def negated_by(schedule: Target, body: Mapping[str, Any]) -> set[Target]:
-    """Return the schedules of :func:`targets_of` that are under ``not``."""
-    return set(targets_of(schedule, {"spec": {"not": entries(body, "not")}}))
 
 
 def no_verdict(

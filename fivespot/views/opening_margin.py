@@ -14,11 +14,15 @@ from fivespot.contract.durations import length
 from fivespot.lending.deadline import DeadlineTerms
 from fivespot.lending.kinds import ScheduleId
 from fivespot.lending.status import text_at
-from fivespot.providers.composite.freezes import FREEZE, is_active_when_frozen
-from fivespot.providers.composite.markets import MARKET
-from fivespot.providers.composite.openings import OPENING_MARGIN, has_default_margin
-from fivespot.providers.references import Target, negated_by, targets_of
-from fivespot.providers.registry import SHIPPED
+from fivespot.providers.composite.member_kinds import (
+    FREEZE,
+    MARKET,
+    OPENING_MARGIN,
+    has_default_margin,
+    is_active_when_frozen,
+)
+from fivespot.providers.shipped import SHIPPED
+from fivespot.providers.targets import Target, negated_by, targets_of
 from fivespot.schedule.durations import whole_seconds
 
 MARGIN_TOO_SHORT: Final = "MarginTooShort"

@@ -140,7 +140,7 @@ async def test_no_drawn_manifest_lends_during_a_session_or_a_freeze(seed):
 @pytest.mark.costly
 async def test_the_gate_lends_while_there_is_work_and_its_lag_never_reaches_into_the_margin():
     async with trading_floor("2027-02-02 03:00", gated_example()) as floor:
-        for time, pods in (("03:30", 4), ("05:00", None), ("07:00", 1), ("08:15", 0), ("10:00", 9)):
+        for time, pods in (("03:30", 4), ("05:00", 0), ("07:00", 1), ("08:15", 0), ("10:00", 9)):
             await floor.until(f"2027-02-02 {time}")
             floor.answer(pods)
         await floor.until("2027-02-02 11:00")

@@ -6,7 +6,7 @@ from collections.abc import Iterable, Iterator
 from typing import NamedTuple
 
 from fivespot.providers.graph import ReferenceGraph
-from fivespot.providers.references import Target, negated_by
+from fivespot.providers.targets import Target, negated_by
 
 
 class Wanted(NamedTuple):

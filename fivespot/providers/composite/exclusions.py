@@ -11,12 +11,12 @@ from collections.abc import Callable, Collection, Iterable, Iterator
 from dataclasses import dataclass
 from datetime import datetime
 
-from fivespot.providers.references import Target
+from fivespot.providers.targets import Target
 
 from .composition import NO_EXCLUSIONS, Exclusions, at_least
 from .dependencies import Dependencies, Wanted
-from .freezes import FREEZE, is_active_when_frozen
-from .markets import MARKET, calendars_in_force
+from .markets import calendars_in_force
+from .member_kinds import FREEZE, MARKET, is_active_when_frozen
 from .openings import markets_with_margin, opening_soon
 from .outlook import Outlook, StateSpan, constant
 

@@ -2,23 +2,16 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping
-from typing import Any, Final
+from collections.abc import Iterator
 
 from fivespot.api.names import ProviderReason
 from fivespot.contract import Reference
 from fivespot.providers.graph import ReferenceGraph
-from fivespot.providers.references import Target, section
 from fivespot.providers.sdk import Context, Resolved
+from fivespot.providers.targets import Target
 
 from .composition import Composition
-
-FREEZE: Final = "ChangeFreezeSchedule"
-
-
-def is_active_when_frozen(body: Mapping[str, Any]) -> bool:
-    """Whether a ChangeFreezeSchedule is active during its freezes, instead of outside them."""
-    return section(body, "spec").get("activeDuring") is True
+from .member_kinds import FREEZE, is_active_when_frozen
 
 
 def frozen_members(rule: Composition, context: Context) -> set[Reference]:

@@ -18,10 +18,10 @@ import msgspec
 
 from fivespot.contract import Reference
 from fivespot.providers.evaluator import Evaluator
-from fivespot.providers.references import Target, section
 from fivespot.providers.registry import shipped_provider
 from fivespot.providers.sdk import Context, NoVerdict, Verdict
 from fivespot.providers.settings import ProviderSettings
+from fivespot.providers.targets import Target, section
 from fivespot.runtime.turn_budget import TURN_SECONDS
 from fivespot.verdicts.override_spec import read_records
 from fivespot.verdicts.verdict import NEVER

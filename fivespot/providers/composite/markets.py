@@ -11,20 +11,19 @@ from __future__ import annotations
 
 from collections.abc import Collection, Iterable, Iterator, Mapping
 from datetime import datetime, timedelta
-from typing import Any, Final, NamedTuple
+from typing import Any, NamedTuple
 
 from fivespot.providers.graph import ReferenceGraph
-from fivespot.providers.references import Target, entries, section
 from fivespot.providers.sdk.status import stored_instant
+from fivespot.providers.targets import Target, entries, section
 from fivespot.runtime.objects import rfc3339
 from fivespot.verdicts.override_spec import read_records
 from fivespot.verdicts.verdict import NEVER
 
 from .composition import Composition
 from .dependencies import Dependencies, Wanted
+from .member_kinds import MARKET
 from .outlook import Outlook, StateSpan
-
-MARKET: Final = "CapitalMarketsSchedule"
 
 
 class Calendar(NamedTuple):

@@ -22,8 +22,8 @@ from typing import Any, Final, NamedTuple
 from fivespot.contract import DUE_PATIENCE, due_wait
 from fivespot.contract.resolution import FAILED_BELOW
 from fivespot.providers.graph import ReferenceGraph
-from fivespot.providers.references import Target, negated_by, section
 from fivespot.providers.sdk import Context, NoVerdict, Resolved, Unreadable, Unresolved, Verdict
+from fivespot.providers.targets import Target, negated_by, section
 from fivespot.runtime.objects import parse_rfc3339
 from fivespot.verdicts.verdict import NEVER, PartialOutlook
 

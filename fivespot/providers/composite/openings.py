@@ -7,28 +7,20 @@ composite above this one arrives at the same instant.
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
-from datetime import datetime, timedelta
-from typing import Any, Final
+from collections.abc import Sequence
+from datetime import datetime
+from typing import Final
 
 from fivespot.providers.graph import ReferenceGraph
-from fivespot.providers.references import LONGEST_CHAIN, Target, section
+from fivespot.providers.targets import LONGEST_CHAIN, Target
 from fivespot.verdicts.verdict import NEVER
 
 from .composition import at_least
 from .dependencies import Dependencies
-from .markets import MARKET
+from .member_kinds import OPENING_MARGIN, has_default_margin
 from .outlook import Outlook, StateSpan
 
-OPENING_MARGIN: Final = timedelta(minutes=15)
-"""Covers a machine's default grace period, drain and clean-up."""
-
 _FOLLOWERS: Final = ("MirroredSchedule", "ManualSchedule")
-
-
-def has_default_margin(kind: str, body: Mapping[str, Any]) -> bool:
-    """Whether a schedule is a market that leaves the margin before its openings to the composite."""
-    return kind == MARKET and section(body, "spec").get("leadTime") is None
 
 
 def markets_with_margin(member: Target, dependencies: Dependencies) -> list[Target]:

@@ -19,9 +19,10 @@ from fivespot.contract import Reference
 from fivespot.contract.warnings import INHERITED_WARNINGS, MEMBER_WARNINGS
 from fivespot.providers.graph import ReferenceGraph
 from fivespot.providers.inherited import inherited_warnings
-from fivespot.providers.references import Target, no_verdict
+from fivespot.providers.references import no_verdict
 from fivespot.providers.sdk import SCHEDULES, Context, NoVerdict, Provider, Resolved, Unreadable, Unresolved, Verdict
 from fivespot.providers.settings import ProviderSettings
+from fivespot.providers.targets import Target
 from fivespot.runtime.objects import Condition, Key, rfc3339
 from fivespot.verdicts.verdict import NEVER, PartialOutlook
 

@@ -15,7 +15,7 @@ from fivespot.providers.composite.lookahead import Specs
 from fivespot.providers.composite.members import follow, partial_outlook_of
 from fivespot.providers.graph import ReferenceGraph
 from fivespot.providers.inherited import inherited_warnings
-from fivespot.providers.references import LONGEST_CHAIN, LocalReference, Target, no_verdict, targets_of
+from fivespot.providers.references import LocalReference, no_verdict
 from fivespot.providers.sdk import (
     SCHEDULES,
     Column,
@@ -26,6 +26,7 @@ from fivespot.providers.sdk import (
     Verdict,
 )
 from fivespot.providers.settings import ProviderSettings
+from fivespot.providers.targets import LONGEST_CHAIN, Target, targets_of
 from fivespot.runtime import Resource
 from fivespot.runtime.crd import Cel
 

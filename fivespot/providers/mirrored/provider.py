@@ -17,9 +17,10 @@ from fivespot.providers.composite.members import follow, partial_outlook_of
 from fivespot.providers.grants import is_granted
 from fivespot.providers.graph import ReferenceGraph
 from fivespot.providers.inherited import inherited_warnings
-from fivespot.providers.references import LocalReference, Target, no_verdict
+from fivespot.providers.references import LocalReference, no_verdict
 from fivespot.providers.sdk import SCHEDULES, ApiModel, Column, Context, NoVerdict, Provider, Resolved, Verdict
 from fivespot.providers.settings import DNS_LABEL_PATTERN, ProviderSettings
+from fivespot.providers.targets import Target
 from fivespot.runtime.crd import matches
 
 KIND: Final = "MirroredSchedule"

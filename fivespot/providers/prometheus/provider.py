@@ -15,10 +15,10 @@ from functools import partial
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 from fivespot.api.types import duration_seconds
-from fivespot.providers.references import section
 from fivespot.providers.sdk import Column, Context, NoVerdict, Poller, Provider, SpecError, Verdict
 from fivespot.providers.sdk.status import stored_instant
 from fivespot.providers.settings import ProviderSettings
+from fivespot.providers.targets import section
 from fivespot.runtime.objects import Key, rfc3339
 
 from .query import JITTER, QUERY_FAILED, QUERY_NO_DATA, Failure, Poll, Query, Reading, Sample

@@ -9,7 +9,7 @@ from typing import NamedTuple
 from fivespot.cli.shared.cluster.read_ahead import together
 from fivespot.cli.shared.cluster.session import Session
 from fivespot.lending.kinds import CAPACITIES, ScheduleId
-from fivespot.providers.references import Target, negated_by
+from fivespot.providers.targets import Target, negated_by
 from fivespot.runtime import ApiError, ConfigError, Object
 from fivespot.views.summaries import LendingSummary, summarize, summarize_machine, summarize_schedule
 from fivespot.views.wording import count, listed

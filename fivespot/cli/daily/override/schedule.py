@@ -17,10 +17,10 @@ from fivespot.forecast.stored import stored_rule
 from fivespot.lending.inputs import STOPS
 from fivespot.lending.kinds import CAPACITIES, ScheduleId
 from fivespot.lending.status import items_at
-from fivespot.providers.references import section
 from fivespot.providers.registry import SHIPPED
 from fivespot.providers.sdk import NoVerdict, Override, OverrideRecord, Verdict
 from fivespot.providers.sdk.status import INVALID_SPEC
+from fivespot.providers.targets import section
 from fivespot.runtime import Client, ConfigError, Key, NotFoundError, Resource, find_condition
 from fivespot.runtime.objects import parse_rfc3339
 from fivespot.verdicts.override_spec import read_overrides, read_records

@@ -12,8 +12,8 @@ from typing import NamedTuple
 from fivespot.forecast.schedules import Schedule, lending_verdicts
 from fivespot.forecast.simulate import prepare_stored
 from fivespot.providers.evaluator import Evaluator
-from fivespot.providers.references import entries
 from fivespot.providers.sdk import ApiModel, Provider, Verdict
+from fivespot.providers.targets import entries
 from fivespot.runtime import ConfigError
 
 

@@ -14,9 +14,9 @@ from fivespot.cli.shared.set_members import members_of
 from fivespot.lending.kinds import CAPACITIES, MACHINES, ScheduleId
 from fivespot.lending.status import items_at, mapping_at, text_at
 from fivespot.providers.changefreeze.feeds import CONFIG_MAPS
-from fivespot.providers.composite.freezes import FREEZE
+from fivespot.providers.composite.member_kinds import FREEZE
 from fivespot.providers.grants import GRANTS
-from fivespot.providers.references import Target, entries, targets_of
+from fivespot.providers.targets import Target, entries, targets_of
 from fivespot.runtime import ConfigError, ForbiddenError
 from fivespot.runtime.objects import field_writer, group_of
 from fivespot.views.reader import list_schedules

@@ -20,9 +20,9 @@ from fivespot.lending.kinds import ScheduleId
 from fivespot.providers.composite.provider import MEMBER_UNRESOLVED
 from fivespot.providers.manual.provider import BASE_UNRESOLVED
 from fivespot.providers.mirrored.provider import SOURCE_UNRESOLVED
-from fivespot.providers.references import section
 from fivespot.providers.registry import SHIPPED
 from fivespot.providers.sdk import Verdict
+from fivespot.providers.targets import section
 from fivespot.runtime import ApiError, ConfigError, Object
 from fivespot.runtime.objects import rfc3339
 from fivespot.views.checks.findings import CheckResult

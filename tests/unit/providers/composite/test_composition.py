@@ -13,8 +13,8 @@ from fivespot.contract import Reference
 from fivespot.providers.composite.composition import Clause, Composition
 from fivespot.providers.composite.lookahead import Lookahead, Specs
 from fivespot.providers.composite.outlook import Outlook, StateSpan, announced, constant, verdict_at
-from fivespot.providers.references import Target
 from fivespot.providers.sdk import NoVerdict
+from fivespot.providers.targets import Target
 from fivespot.verdicts.verdict import NEVER
 from support.schedule_kinds import HOURS, daily
 

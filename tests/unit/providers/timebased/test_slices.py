@@ -10,8 +10,8 @@ from typing import Any, Final
 import pytest
 
 from fivespot.providers.composite.lookahead import Lookahead, Specs
-from fivespot.providers.references import Target
 from fivespot.providers.sdk import ApiModel, Provider, Verdict
+from fivespot.providers.targets import Target
 from fivespot.providers.timebased.provider import PROVIDER
 from fivespot.schedule import Timeline, read_schedule
 from fivespot.schedule.search import Search
