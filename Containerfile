@@ -27,6 +27,8 @@ RUN --mount=type=secret,id=pip.conf --mount=type=secret,id=ca.crt \
  && rm -rf "$SITE/bin" && $COMPILE "$SITE" /rootfs/usr/lib/python3.13
 
 COPY pyproject.toml hatch_build.py README.md LICENSE ./
+COPY manifests manifests
+COPY servers servers
 COPY fivespot fivespot
 RUN PYTHONPATH=/opt/build python3 -m hatchling build --target=wheel \
  && pip install --no-deps --no-index --no-compile --target="$SITE" --find-links=dist fivespot \

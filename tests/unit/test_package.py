@@ -3,12 +3,16 @@
 from __future__ import annotations
 
 import re
+import subprocess
+import sys
+import zipfile
 from pathlib import Path
 
 import pytest
 from hatchling.builders.sdist import SdistBuilder
 from hatchling.builders.wheel import WheelBuilder
 
+from fivespot import _files
 from support.checkout import git
 
 ROOT = Path(__file__).resolve().parents[2]
@@ -24,6 +28,31 @@ def test_the_wheel_has_every_file_of_the_package_and_nothing_outside_of_it() -> 
     files = {file.distribution_path for file in WheelBuilder(str(ROOT)).recurse_included_files()}
     assert not tracked("fivespot") - files
     assert {name.partition("/")[0] for name in files} == {"fivespot"}
+
+
+def contents(folder: Path) -> dict[Path, bytes]:
+    return {file.relative_to(folder): file.read_bytes() for file in folder.rglob("*") if file.is_file()}
+
+
+@pytest.mark.costly
+def test_an_unpacked_wheel_finds_its_own_manifests_and_playbook(tmp_path: Path) -> None:
+    [wheel] = WheelBuilder(str(ROOT)).build(directory=str(tmp_path), versions=["standard"])
+    with zipfile.ZipFile(wheel) as archive:
+        archive.extractall(tmp_path / "site")
+    ask = "from fivespot._files import *; print(MANIFESTS, SERVERS, sep='\\n')"
+    answer = subprocess.check_output([sys.executable, "-S", "-c", ask], cwd=tmp_path / "site", env={}, text=True)
+    manifests, servers = map(Path, answer.splitlines())
+    assert manifests.is_relative_to(tmp_path)
+    assert contents(servers) == contents(ROOT / "servers")
+    ours = contents(ROOT / "manifests")
+    assert contents(manifests) == {path: text for path, text in ours.items() if path.parts[0] != "chart"}
+
+
+def test_an_editable_installation_uses_the_files_of_the_repository(tmp_path: Path) -> None:
+    [wheel] = WheelBuilder(str(ROOT)).build(directory=str(tmp_path), versions=["editable"])
+    with zipfile.ZipFile(wheel) as archive:
+        assert not [name for name in archive.namelist() if name.startswith("fivespot/")]
+    assert (_files.MANIFESTS, _files.SERVERS) == (ROOT / "manifests", ROOT / "servers")
 
 
 def test_the_source_distribution_has_all_that_is_needed_to_build_and_test() -> None:

@@ -126,7 +126,8 @@ def _uninstall(cluster: BareCluster, fleet: _Fleet) -> Facts:
 def _old_source(scratch: Path) -> Path:
     """Return the tree of 0.1.0 with today's Containerfile, because its own needs a registry."""
     source = source_of(_RELEASE, scratch)
-    (source / "tools" / "release").mkdir(parents=True, exist_ok=True)
+    for folder in ("tools/release", "servers"):
+        (source / folder).mkdir(parents=True, exist_ok=True)
     for name in _RECIPE:
         shutil.copy2(REPOSITORY / name, source / name)
     return source
