@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import shlex
 import sys
 from importlib import import_module
 from pathlib import Path
@@ -9,20 +10,8 @@ from typing import Final
 
 from .runtime import ConfigError
 
-_TOOL_INSTALLERS: Final = {"pipx_metadata.json": "pipx install --force", "uv-receipt.toml": "uv tool install --force"}
-"""The file that an installer of tools leaves in an environment, and its command to install the tool again."""
 _DEMO_ONLY: Final = ".fivespot-demo-only"
 """The file that ``./dev demo`` leaves in an environment that has only the demo's packages."""
-_MODULE_OF_EXTRA: Final = {
-    "demo": "cel_expr_python",
-    "messages": "apprise",
-    "otel": "opentelemetry",
-    "plot": "matplotlib",
-    "testing": "pytest_asyncio",
-    "tls": "cryptography",
-    "uvloop": "uvloop",
-    "xlsx": "openpyxl",
-}
 
 
 def require_modules(*modules: str, extra: str = "testing", alternative: str = "") -> None:
@@ -36,8 +25,7 @@ def require_modules(*modules: str, extra: str = "testing", alternative: str = ""
     if missing:
         names = ", ".join(module.replace("_", "-") for module in missing)
         verb = "is" if len(missing) == 1 else "are"
-        advice = f"run {_install_command(extra)} in a checkout of fivespot"
-        raise ConfigError(f"{names} {verb} not installed; {advice}{alternative}")
+        raise ConfigError(f"{names} {verb} not installed; run {_install_command(extra)}{alternative}")
 
 
 def require_unix(command: str) -> None:
@@ -47,18 +35,25 @@ def require_unix(command: str) -> None:
 
 
 def _install_command(extra: str) -> str:
-    """Return the command that adds an extra, for the installer that made this environment.
+    """Return the command that adds the libraries of an extra, for the installer that made this environment.
 
-    It names the checkout, because the package is not published and an index could answer with somebody else's.
+    It does not name fivespot, because the package is not published and an index could answer with somebody else's.
     """
+    from importlib import metadata  # noqa: PLC0415 - it costs every program memory, and only this error needs it
+
     if Path(sys.prefix, _DEMO_ONLY).is_file():
-        return "./dev setup"
-    for marker, command in _TOOL_INSTALLERS.items():
-        if Path(sys.prefix, marker).is_file():
-            # A new installation replaces the environment, so it has to name the present extras too.
-            present = {name for name, module in _MODULE_OF_EXTRA.items() if _is_installed(module)}
-            return f'{command} ".[{",".join(sorted({*present, extra}))}]"'
-    return f"pip install '.[{extra}]'"
+        return "./dev setup in the checkout"
+    try:
+        installed = metadata.distribution("fivespot")
+    except metadata.PackageNotFoundError:
+        return f"pip install '.[{extra}]' in the checkout"
+    requirements = (each.partition(";") for each in installed.requires or ())
+    libraries = [library.strip() for library, _, marker in requirements if f"'{extra}'" in marker.replace('"', "'")]
+    if Path(sys.prefix, "pipx_metadata.json").is_file():
+        return shlex.join(["pipx", "inject", Path(sys.prefix).name, *libraries])
+    if (installed.read_text("INSTALLER") or "").strip() == "uv":
+        return shlex.join(["uv", "pip", "install", "--python", sys.executable, *libraries])
+    return shlex.join([sys.executable, "-m", "pip", "install", *libraries])
 
 
 def _is_installed(module: str) -> bool:

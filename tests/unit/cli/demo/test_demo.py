@@ -33,8 +33,6 @@ ROOT = Path(__file__).resolve().parents[4]
 COMMAND = (sys.executable, "-m", "fivespot.cli", "demo")
 WITHOUT = "import sys; sys.modules[{!r}] = None; from fivespot.cli import main; main()"
 
-INSTALL = "run pip install '.[demo]' in a checkout of fivespot"
-
 
 def environment(folder: Path) -> dict[str, str]:
     return {
@@ -302,4 +300,4 @@ def test_lines_need_no_drawing_library(tmp_path: Path) -> None:
 @pytest.mark.costly
 def test_a_library_that_is_missing_is_named(tmp_path: Path) -> None:
     told = refused(tmp_path, sys.executable, "-c", WITHOUT.format("cel_expr_python"), "demo", "--headless")
-    assert told == f"fivespot: cel-expr-python is not installed; {INSTALL}\n"
+    assert re.fullmatch(r"fivespot: cel-expr-python is not installed; run .* install .*'cel-expr-python>=.*\n", told)
