@@ -38,7 +38,9 @@ _SECTIONS = {
     },
     "Set-up": {
         "demo": "Watch machines come and go, on this computer alone.",
+        "install": "Write the objects that install fivespot in a cluster.",
         "connect": "Write what Cluster API needs to lend to an existing cluster.",
+        "example": "Write an example to start from, such as lab.yaml.",
         "doctor": "Check an installation, and say what to do about each fault.",
         "test-message": "Send a test message to each destination of the messages.",
         "hosts": "Write the hosts of a ScheduledMachineSet from a CSV file.",

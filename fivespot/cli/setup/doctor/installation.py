@@ -196,7 +196,7 @@ class Installation:
         Helm refuses to install over objects that it did not create, so the command is not for a first installation.
         """
         if any(manager.deployment for manager in await self.managers()):
-            return "Upgrade the Helm release. Only if you did not install with Helm:", command
+            return "Upgrade the Helm release, or repeat fivespot install. If you used neither:", command
         return f"{INSTALL[0].upper()}{INSTALL[1:]}.", ""
 
     async def unknown_managers(self) -> list[DeployedManager]:

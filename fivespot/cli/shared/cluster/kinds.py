@@ -14,7 +14,7 @@ from fivespot.lending.kinds import MACHINES, OPTIONAL
 from fivespot.runtime import Client, ConfigError, Discovery, GroupKind, Resource
 from fivespot.views.reader import served_group
 
-INSTALL: Final = "install fivespot with Helm or kustomize; see docs/operate/install.md"
+INSTALL: Final = "install fivespot with its command install, Helm or kustomize; see docs/operate/install.md"
 MACHINE: Final = GroupKind(names.CLUSTER_API_GROUP, "Machine")
 
 

@@ -1,0 +1,1 @@
+"""``fivespot example``: the files that a user starts from."""

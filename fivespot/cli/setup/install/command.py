@@ -1,0 +1,59 @@
+"""Run ``fivespot install`` with the flags that were given."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from pathlib import Path
+from typing import Any
+
+import click
+import yaml
+
+from fivespot import __version__
+from fivespot._files import MANIFESTS
+from fivespot.cli.shared.documents import read_objects
+from fivespot.runtime import ConfigError
+from fivespot.schedule import load_zone
+from fivespot.schedule.errors import UnknownZone
+
+Json = dict[str, Any]
+
+
+def install(*, image: str, messages: bool, message_timezone: str | None, contact: str | None) -> None:
+    """Print the objects in an order in which kubectl can apply them."""
+    arguments = _message_arguments(message_timezone, contact)
+    if arguments and not messages:
+        raise ConfigError(f"{arguments[0].partition('=')[0]} is a setting of the messages; add --messages")
+    objects = _resources(MANIFESTS)
+    if messages:
+        senders = _resources(MANIFESTS / "messages")
+        for container in _containers(senders):
+            container["args"] += arguments
+        objects += senders
+    has_version = ":" in image.rpartition("/")[2]
+    for container in _containers(objects):
+        container["image"] = image if has_version else f"{image}:{__version__}"
+    click.echo(yaml.safe_dump_all(objects, sort_keys=False, width=110), nl=False)
+
+
+def _message_arguments(timezone: str | None, contact: str | None) -> list[str]:
+    if timezone is not None:
+        try:
+            load_zone(timezone)
+        except UnknownZone as error:
+            raise ConfigError(f"--message-timezone: {error}") from error
+    given = {"--message-timezone": timezone, "--contact": contact}
+    # The kubelet expands $(NAME) in a container's arguments, and turns $$ into $.
+    return [f"{flag}={value.replace('$', '$$')}" for flag, value in given.items() if value is not None]
+
+
+def _resources(folder: Path) -> list[Json]:
+    """Read the files that a kustomization lists. fivespot's own kustomizations do nothing else."""
+    [kustomization] = read_objects([str(folder / "kustomization.yaml")])
+    return read_objects(str(folder / name) for name in kustomization["resources"])
+
+
+def _containers(objects: list[Json]) -> Iterator[Json]:
+    for each in objects:
+        if each["kind"] == "Deployment":
+            yield from each["spec"]["template"]["spec"]["containers"]
