@@ -1,5 +1,5 @@
 # The rights of the user cluster-api, whose certificate `fivespot connect` stores for Cluster API, its kubeadm provider and
-# k0smotron. Apply this to the cluster that the servers join; no kustomization includes it.
+# k0smotron. Apply this to the cluster that the servers join. `fivespot connect NAME --only user` prints it.
 # To revoke the user, delete it, and the bindings of any Roles that you added.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole

@@ -10,9 +10,11 @@ from typing import Final
 import click
 import yaml
 
+from fivespot._files import MANIFESTS
 from fivespot.cli.shared.cluster.flags import ClusterFlags
 from fivespot.cli.shared.cluster.session import Session
 from fivespot.cli.shared.console import echo_json, warn
+from fivespot.cli.shared.documents import read_objects
 from fivespot.cli.shared.existing_cluster.credential import PASS_KUBECONFIG, read_credential
 from fivespot.cli.shared.existing_cluster.endpoint import Endpoint, endpoint_of, parse_endpoint
 from fivespot.cli.shared.existing_cluster.objects import (
@@ -27,7 +29,7 @@ from fivespot.cli.shared.existing_cluster.workload import check_user, read_workl
 from fivespot.runtime import ConfigError, Key, Resource
 
 from .guessed_address import reachable_workload
-from .management import reading_accounts, refuse_overwrites, require_providers
+from .management import own_namespace, reading_accounts, refuse_overwrites, require_providers
 
 _PARTS: Final = ("shared", "secrets", "cluster")
 
@@ -54,10 +56,15 @@ def connect(
     else:
         workload = replace(cluster, context=workload_context or cluster.context)
 
-    objects = shared_objects(cluster.run(reading_accounts)) if "shared" in parts else []
+    objects = cluster.run(own_namespace) if "namespace" in parts else []
+    if "shared" in parts:
+        objects += shared_objects(cluster.run(reading_accounts))
     if "secrets" in parts or "cluster" in parts:
         objects += _objects_of_cluster(name, parts, given_endpoint, management=cluster, workload_flags=workload)
     cluster.run(partial(refuse_overwrites, objects=objects, may_change_user=bool(workload_kubeconfig)))
+    if "user" in parts:
+        # They belong in the workload cluster, and may have been applied from their file, so they carry no mark.
+        objects += read_objects([str(MANIFESTS / "users" / "cluster-api.yaml")])
     if any(each["kind"] == "Secret" and each["metadata"]["namespace"] == "default" for each in objects):
         warn("whoever may create Pods in namespace default can read the stored certificate; -n chooses another one")
     if "cluster" in parts:

@@ -33,10 +33,11 @@ class _Options(TypedDict):
 @click.argument("name", callback=_cluster_name)
 @click.option(
     "--only",
-    type=click.Choice(["shared", "cluster", "secrets"]),
+    type=click.Choice(["shared", "cluster", "secrets", "namespace", "user"]),
     multiple=True,
-    help="Print only this part: the definition and role that all Clusters share, the Cluster with its stand-ins, or "
-    "its two Secrets. Repeatable.",
+    help="Print only this part. shared is the definition and role that all Clusters share, cluster the Cluster with "
+    "its stand-ins, and secrets its two Secrets; these three are the default. namespace is the Cluster's namespace. "
+    "user is the roles of the user cluster-api, for the cluster that the servers join. Repeatable.",
 )
 @click.option(
     "--workload-kubeconfig",
@@ -67,7 +68,7 @@ def connect(**options: Unpack[_Options]) -> None:
     Its output contains a client certificate and its key; for Git, print the parts shared and cluster alone.
 
     \b
-    fivespot connect prod --only shared | kubectl apply --server-side -f -
+    fivespot connect prod --only namespace --only user --only shared | kubectl apply --server-side -f -
     fivespot connect prod --workload-kubeconfig cluster-api.conf | kubectl apply --server-side -f -
 
     Repeat the second line to store a renewed certificate, or with --only cluster after an upgrade of Kubernetes.

@@ -8,10 +8,12 @@ from typing import Final
 from fivespot.api import names
 from fivespot.cli.shared.cluster.provider_accounts import provider_accounts
 from fivespot.cli.shared.cluster.session import Session
-from fivespot.cli.shared.existing_cluster.objects import CLUSTERS, NO_CA_KEY, REMOTE_CLUSTERS, Json
+from fivespot.cli.shared.console import warn
+from fivespot.cli.shared.existing_cluster.objects import CLUSTERS, NO_CA_KEY, REMOTE_CLUSTERS, Json, namespace_object
 from fivespot.lending.status import value_at
 from fivespot.runtime import ConfigError, GroupKind, Key, Object, Resource
 from fivespot.runtime.objects import group_of
+from fivespot.runtime.resources import NAMESPACES
 
 _CLUSTERCTL_KUBEADM: Final = Key("capi-kubeadm-bootstrap-system", "capi-kubeadm-bootstrap-manager")
 _CLUSTERCTL_K0SMOTRON: Final = Key("k0smotron", "k0smotron-controller-manager-infrastructure")
@@ -36,6 +38,18 @@ async def reading_accounts(session: Session) -> list[Key]:
     """Return the accounts that read the control plane; for a provider that is not found, the one of clusterctl."""
     found = await provider_accounts(session)
     return [*(found.kubeadm or [_CLUSTERCTL_KUBEADM]), *(found.k0smotron or [_CLUSTERCTL_K0SMOTRON])]
+
+
+async def own_namespace(session: Session) -> list[Json]:
+    """Return the namespace, unless somebody else has made it: applying it could then remove its labels."""
+    found = await session.find(NAMESPACES.group_kind, Key("", session.namespace))
+    if found is None or names.ANNOTATION_CONNECT in found.head.annotations:
+        return [namespace_object(session.namespace)]
+    warn(
+        f"namespace {session.namespace} exists already, so it is left out. Whoever may read Secrets or create Pods "
+        "there can read the stored certificate; -n chooses another one"
+    )
+    return []
 
 
 async def refuse_overwrites(session: Session, objects: Iterable[Json], *, may_change_user: bool = False) -> None:

@@ -17,9 +17,9 @@ from fivespot.runtime._files import read_limited
 from fivespot.runtime.client.connection import kubeconfig_files
 from fivespot.runtime.client.kubeconfig_context import KubeconfigContext, select_context
 
-USER_ROLES: Final = "manifests/users/cluster-api.yaml"
+USER_ROLES: Final = "the roles that 'fivespot connect NAME --only user' prints"
 MAKE_KUBECONFIG: Final = "kubeadm kubeconfig user --client-name=cluster-api"
-"""Prints, on a control plane node, a kubeconfig for the user that USER_ROLES names."""
+"""Prints, on a control plane node, a kubeconfig for the user to whom those roles are bound."""
 PASS_KUBECONFIG: Final = (
     "pass --workload-kubeconfig FILE with a client certificate for Cluster API, which this command prints on a "
     f"control plane node: {MAKE_KUBECONFIG}"

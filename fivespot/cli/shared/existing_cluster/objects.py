@@ -13,7 +13,7 @@ import yaml
 
 from fivespot.api import names
 from fivespot.runtime import CRDS, Key, Resource
-from fivespot.runtime.resources import CLUSTER_ROLE_BINDINGS, CLUSTER_ROLES, SECRETS
+from fivespot.runtime.resources import CLUSTER_ROLE_BINDINGS, CLUSTER_ROLES, NAMESPACES, SECRETS
 
 if TYPE_CHECKING:
     from .credential import Credential
@@ -47,6 +47,11 @@ def shared_objects(accounts: Iterable[Key]) -> list[Json]:
         _object(CLUSTER_ROLES, _ROLE, _SHARED, rules=rules),
         _object(CLUSTER_ROLE_BINDINGS, _ROLE, _SHARED, roleRef=reference(CLUSTER_ROLES, _ROLE.name), subjects=subjects),
     ]
+
+
+def namespace_object(name: str) -> Json:
+    """Return the namespace, which may hold several Clusters."""
+    return _object(NAMESPACES, Key("", name), _SHARED)
 
 
 def secret_objects(cluster: Key, workload: Workload, credential: Credential, user: str) -> list[Json]:

@@ -8,10 +8,12 @@ from contextlib import suppress
 from dataclasses import dataclass
 from typing import Final
 
+from fivespot.api import names
 from fivespot.api.yaml_documents import load_documents
 from fivespot.cli.shared.cluster.rights import may
 from fivespot.cli.shared.cluster.session import Session
 from fivespot.cli.shared.console import warn
+from fivespot.lending.cluster_api import CLUSTER_KIND
 from fivespot.lending.status import items_at, text_at, value_at
 from fivespot.runtime import ConfigError, ForbiddenError, Key
 from fivespot.runtime.client.kubeconfig_context import KubeconfigContext
@@ -51,6 +53,13 @@ async def cluster_identity(session: Session) -> str:
     return (await session.snapshot.get(NAMESPACES, Key("", "kube-system"))).head.uid
 
 
+async def joins_this_cluster(session: Session, cluster: Key) -> bool:
+    """Whether ``fivespot connect`` has made a Cluster for the cluster that the session talks to."""
+    found = await session.find(CLUSTER_KIND, cluster)
+    described = found.head.annotations.get(names.ANNOTATION_CONNECT) if found is not None else None
+    return described is not None and described == await cluster_identity(session)
+
+
 async def check_user(session: Session) -> str:
     """Return the user's name. :raises ConfigError: with their rights, a join or a drain would fail at night."""
     review = json.dumps({"apiVersion": "authentication.k8s.io/v1", "kind": "SelfSubjectReview"}).encode()
@@ -59,7 +68,7 @@ async def check_user(session: Session) -> str:
     for verb, resource, namespace, subresource in _NEEDED_RIGHTS:
         if not await may(session.client, verb, resource, namespace, subresource):
             what = "/".join(filter(None, (resource.plural, subresource)))
-            remedy = f"apply {USER_ROLES} in that cluster, with this user in its two bindings"
+            remedy = f"apply {USER_ROLES} in that cluster, with this user in their two bindings"
             raise ConfigError(f"user {user} may not {verb} {what}, as Cluster API has to; {remedy}")
     return user
 

@@ -14,6 +14,7 @@ from fivespot.runtime import ConfigError, TransportError
 from fivespot.runtime.client.kubeconfig_context import select_context
 from fivespot.runtime.resources import CONFIG_MAPS, SECRETS
 from fivespot.testing.clusterapi import SIMULATED_REMOTE, install_definitions
+from harness import MANIFESTS
 from support.kubeconfigs import AUTHORITY, certificate_user, encoded, kubeconfig, piped
 
 
@@ -185,3 +186,20 @@ def test_the_users_own_key_is_not_printed_unless_it_is_named(rig, options):
 def test_the_parts_without_a_secret_need_no_named_kubeconfig(rig):
     kinds = {each["kind"] for each in rig.json("connect lab --only shared --only cluster")["items"]}
     assert ("Cluster" in kinds, "Secret" in kinds) == (True, False)
+
+
+def test_the_namespace_and_the_users_roles_are_printed_only_if_they_are_asked_for(rig):
+    assert {"Namespace", "Role"}.isdisjoint(printed(rig))
+    namespace, *roles = rig.json("connect lab -n new --only user --only namespace")["items"]
+    assert (namespace["kind"], namespace["metadata"]["name"]) == ("Namespace", "new")
+    assert roles == list(yaml.safe_load_all((MANIFESTS / "users/cluster-api.yaml").read_text()))
+
+    for each in (namespace, *roles):
+        rig.api.create(each)
+    assert rig.json("connect other -n new --only user --only namespace")["items"] == [namespace, *roles]
+
+
+def test_a_namespace_that_somebody_else_has_made_is_left_out_with_a_warning(rig):
+    result = rig.run("connect lab --only namespace --only shared")
+    kinds = [each["kind"] for each in yaml.safe_load_all(result.stdout)]
+    assert (kinds[0], rig.namespace in result.stderr) == ("CustomResourceDefinition", True)

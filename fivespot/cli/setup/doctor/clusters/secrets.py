@@ -113,7 +113,7 @@ def _may_come_from_provider(cluster: UsedCluster) -> bool:
 def _store_kubeconfig(cluster: UsedCluster) -> tuple[str, str]:
     advice = (
         f"Store a kubeconfig with a client certificate. If that cluster uses kubeadm, '{MAKE_KUBECONFIG}' prints one "
-        f"on a control plane node. Its user needs the roles in {USER_ROLES}, and whoever may read Secrets in "
+        f"on a control plane node. Its user needs {USER_ROLES}, and whoever may read Secrets in "
         f"namespace {cluster.key.namespace} gets those rights. With that file as {KUBECONFIG_FILE}:"
     )
     if cluster.is_from_connect:
