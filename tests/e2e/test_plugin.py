@@ -180,6 +180,7 @@ def test_doctor_finds_a_fault_of_each_sort(own_environment: Callable[..., Enviro
             "clusters": [],
             "keys": [],
             "hosts": [],
+            "add-ons": [],
             "machines": ["MachineFailed"],
             "orphans": ["Orphan"],
             "finalizers": ["FinalizerStuck"],

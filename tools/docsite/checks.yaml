@@ -74,6 +74,11 @@ hosts:
     missed clean-up or a join that was called off has left its Node, or it is lent and its Node has the name of another
     host. A note says if [too many hosts](cluster-api.md#many-hosts) go back together.
   codes: [NoCleanUp, ResetErasesEtcd, WrongServer, AlreadyANode, ReserveTooShort]
+add-ons:
+  finds: >-
+    The cluster has an [add-on](../guides/add-ons.md) that can harm a lent server or lose data on it. Notes name those
+    whose remedy the cluster cannot show. It looks only at a cluster that manages itself and that `connect` has described.
+  codes: [CalicoGuessesAddress, CalicoRulesStay, NetworkRulesStay, StorageOnLentServers, GpuOperator, Kubespray]
 machines:
   finds: >-
     A machine, set or capacity has failed, is [late](../guides/handback.md#late), is not confirmed to be back, has

@@ -15,6 +15,7 @@ from fivespot.views.checks.objects import check_machines, check_providers
 from fivespot.views.concurrency import map_concurrently
 
 from .access import check_policies, check_rights
+from .add_ons import check_add_ons
 from .clusters import check_clusters
 from .coverage import check_namespaces
 from .definitions import check_crds, check_versions, is_installed
@@ -45,6 +46,7 @@ _CHECKS: Final[dict[str, Callable[[Installation, CheckResult], Awaitable[None]]]
     "clusters": check_clusters,
     "keys": check_keys,
     "hosts": check_hosts,
+    "add-ons": check_add_ons,
     "machines": check_machines,
     "orphans": check_orphans,
     "finalizers": check_finalizers,

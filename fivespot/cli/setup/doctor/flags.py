@@ -35,6 +35,7 @@ _CHECKS: Final = (
     "clusters",
     "keys",
     "hosts",
+    "add-ons",
     "machines",
     "orphans",
     "finalizers",

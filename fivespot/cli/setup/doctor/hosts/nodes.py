@@ -5,12 +5,10 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import Final
 
-from fivespot.api import names
 from fivespot.cli.shared.cluster.session import Session
-from fivespot.cli.shared.existing_cluster.workload import cluster_identity
+from fivespot.cli.shared.existing_cluster.workload import joins_this_cluster
 from fivespot.contract.guard import CLEAN_UP_COMMAND
 from fivespot.lending.child_kinds import K0S_WORKER_CONFIG, MACHINE_NAME_LABEL
-from fivespot.lending.cluster_api import CLUSTER_KIND
 from fivespot.lending.reset import SPARE_ETCD
 from fivespot.lending.status import items_at, text_at
 from fivespot.runtime import Key, Object
@@ -42,7 +40,8 @@ async def check_nodes(session: Session, hosts: Sequence[Host], result: CheckResu
         node = by_address.get(text_at(host.remote, "address")) if host.remote.get("port", 22) == 22 else None
         matched_by = "name" if node is None else "address"
         named = by_label.get(host.obj.key.name) or by_name.get(host.obj.key.name)
-        if node is None and named is not None and await _joins_this_cluster(session, host):
+        cluster = Key(host.obj.key.namespace, text_at(host.spec, "clusterName"))
+        if node is None and named is not None and await joins_this_cluster(session, cluster):
             node = named
         if node is None or _may_have_joined_as(host, node):
             continue
@@ -109,9 +108,3 @@ def _may_have_joined_as(host: Host, node: Object) -> bool:
     """Cluster API marks a Node only some time after its join. A join that is refused has made none."""
     joins = host.has_machine and not host.join_refused
     return joins and (node.head.creation_timestamp or "") >= (host.obj.head.creation_timestamp or "")
-
-
-async def _joins_this_cluster(session: Session, host: Host) -> bool:
-    cluster = await session.find(CLUSTER_KIND, Key(host.obj.key.namespace, text_at(host.spec, "clusterName")))
-    described = cluster.head.annotations.get(names.ANNOTATION_CONNECT) if cluster is not None else None
-    return described is not None and described == await cluster_identity(session)
