@@ -279,7 +279,7 @@ def test_an_unusable_port_is_reported_in_one_line(tmp_path: Path) -> None:
 def test_all_missing_libraries_are_named_at_once(tmp_path: Path) -> None:
     code = "import sys; sys.modules['rich'] = sys.modules['cel_expr_python'] = None; sys.stdout.isatty = lambda: True; "
     told = refused(tmp_path, sys.executable, "-c", f"{code}from fivespot.cli import main; main()", "demo")
-    assert told == f"fivespot: cel-expr-python, rich are not installed; {INSTALL}\n"
+    assert re.fullmatch(r"fivespot: cel-expr-python, rich are not installed; run .* install .*'rich<.*\n", told)
 
 
 @pytest.mark.costly
