@@ -41,6 +41,7 @@ _SECTIONS = {
         "install": "Write the objects that install fivespot in a cluster.",
         "connect": "Write what Cluster API needs to lend to an existing cluster.",
         "example": "Write an example to start from, such as lab.yaml.",
+        "prepare": "Prepare the servers of a set for lending, or undo that.",
         "doctor": "Check an installation, and say what to do about each fault.",
         "rehearse": "Lend servers twice now, and check that they would work at night.",
         "test-message": "Send a test message to each destination of the messages.",
