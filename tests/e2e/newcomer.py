@@ -13,7 +13,7 @@ from e2e.real_hosts import logs_kept, until
 from harness import FLEET_ACCOUNT, MANIFESTS, SYSTEM_NAMESPACE, ManagerProcess
 from support.control_plane_node import ControlPlaneNode
 from support.doc_pages import Walkthrough, read_page
-from support.guide import CONNECT, LAB, LEND, changed
+from support.guide import CONNECT, HELLO, LAB, LEND, changed
 from support.transcript import DOCS, shell, shell_environment
 from testhosts import HostCluster
 from testhosts.cluster import SMALL_USER
@@ -21,7 +21,6 @@ from testhosts.programs import IMAGE
 from testhosts.volume import ON_HOSTS
 
 RECIPE = DOCS / "guides/other-distributions.md"
-EXAMPLES = ("examples/hello.yaml", "examples/network-check.yaml")
 NAMESPACE = "lending"
 INDENT = "\n" + 14 * " "
 KUBELET_FLAGS = f"{INDENT}kubeletExtraArgs:"
@@ -47,11 +46,8 @@ class Newcomer:
         self.environment = shell_environment(home, cluster.plane.binaries.kubectl, cluster.admin_conf)
         self.control_plane_node = ControlPlaneNode(home / "control-plane-node")
         self.environment["PATH"] = self.control_plane_node.with_ssh(self.environment["PATH"])
+        self.environment["FIVESPOT_REHEARSAL_IMAGE"] = IMAGE
         shutil.copy(cluster.ssh_key, home / "lab-key")
-        (home / "manifests").symlink_to(MANIFESTS)
-        (home / "examples").mkdir()
-        for example in EXAMPLES:
-            (home / example).write_text((MANIFESTS.parent / example).read_text().replace("busybox:1.37", IMAGE))
         self.make_certificate()
         self.lab = home / "lab.yaml"
         self.name = self.host.name
@@ -68,6 +64,8 @@ class Newcomer:
             "address: 192.0.2.41": f"address: 127.0.0.1, port: {self.host.ssh_port}",
             "busybox:1.37": IMAGE,
             "Europe/Berlin": self._zone,
+            # The tests have no terminal on which it could ask.
+            "fivespot rehearse": "fivespot rehearse --yes",
             # This check looks at the kernel of the machine that runs the tests.
             KUBELET_FLAGS: f"{INDENT}ignorePreflightErrors: [SystemVerification]{KUBELET_FLAGS}",
             **self.further_values,
@@ -84,6 +82,9 @@ class Newcomer:
         assert steps
         files = {name: self.adapted(text) for name, text in files.items()}
         for step in steps:
+            if "fivespot doctor" in step.script:
+                # A reader's typing leaves the controllers this time.
+                self.run("kubectl wait sms --all --for=condition=Ready --timeout=2m")
             own = step._replace(script=self.adapted(step.script), expected=self.adapted(step.expected))
             Walkthrough(files, [own]).run(self.home, environment or self.environment, 750)
 
@@ -103,9 +104,8 @@ class Newcomer:
 
     def connect_without_kubeadm(self):
         """Put the commands of other-distributions.md in place of the one with ssh."""
-        shared, _ssh, wait = read_page(CONNECT, "4.").steps
         file = shutil.copy(self.control_plane_node.kubeconfig, self.home / "cluster-api.conf")
-        Walkthrough({}, [shared, *read_page(RECIPE, "1.").steps, wait]).run(self.home, self.environment, 750)
+        self.follow("1.", RECIPE)
         assert not file.exists()
         self.wait_until_connected()
 
@@ -116,6 +116,7 @@ class Newcomer:
             self.follow("2.", LEND)
         else:
             self.run(read_page(LEND, "2.").steps[0].script)
+            self.run("kubectl wait sms/lab --for=condition=Ready --timeout=2m")
 
     def apply_schedule(self):
         """Apply only the schedule of `lab.yaml`."""
@@ -149,8 +150,18 @@ class Newcomer:
         printed = shell(f"fivespot doctor --check clusters --check hosts -o json {flags}", self.environment).stdout
         return [finding for check in json.loads(printed)["checks"] for finding in check["findings"]]
 
+    def open_a_night(self):
+        """Open the schedule for an hour, as the evening would."""
+        self.run("fivespot override set tbss/nights --on --for 1h --reason night")
+
+    def run_job(self, job=HELLO):
+        """Start a Job named `hello` anew, and return when it runs."""
+        (self.home / "job.yaml").write_text(self.adapted(job))
+        self.run("kubectl delete --ignore-not-found --cascade=foreground -f job.yaml; kubectl apply -f job.yaml")
+        self.run("kubectl wait job/hello --for=jsonpath='{.status.ready}'=1 --timeout=170s")
+
     def skip_to_the_drain(self):
-        """Move the end of the rehearsal so near that the hand-back for it begins."""
+        """Move the end of the override so near that the hand-back for it begins."""
         [override] = self.api.get(*SCHEDULE)["spec"]["overrides"]
         end = datetime.now(UTC) + timedelta(minutes=7, seconds=2)
         self.api.patch(*SCHEDULE, {"spec": {"overrides": [{**override, "until": f"{end:%Y-%m-%dT%H:%M:%SZ}"}]}})
@@ -173,15 +184,17 @@ class Newcomer:
 
 @contextmanager
 def newcomer(home, hosts=1):
-    """They have made their namespace, and have not connected the cluster yet."""
-    with installed(home, hosts) as user:
+    """They have a checkout and their namespace, and have not connected the cluster yet."""
+    with HostCluster(hosts, connected=False) as cluster, managers(cluster):
+        (home / "manifests").symlink_to(MANIFESTS)
+        user = Newcomer(cluster, home)
         user.create_namespace()
         yield user
 
 
 @contextmanager
-def installed(home, hosts):
-    """fivespot and Cluster API are installed, and run with the roles that they ship with."""
+def managers(cluster):
+    """fivespot's managers run as processes, with the roles that they ship with."""
     flags = (
         "--controllers=scheduledcapacity,scheduledmachineset",
         "--lease-name=5spot-fleet-leader",
@@ -189,7 +202,6 @@ def installed(home, hosts):
         "--enable-leader-election",
     )
     with (
-        HostCluster(hosts, connected=False) as cluster,
         cluster.manager() as manager,
         ManagerProcess(cluster.plane, *flags, account=FLEET_ACCOUNT, environment={"POD_NAMESPACE": SYSTEM_NAMESPACE}),
         logs_kept(cluster, manager),
@@ -197,4 +209,4 @@ def installed(home, hosts):
         # For `doctor`, a Deployment without replicas serves nothing. Its Pod must not start beside the process.
         unscheduled = {"spec": {"replicas": 1, "template": {"spec": {"schedulerName": "none"}}}}
         cluster.plane.api.patch("apps/v1", "Deployment", FLEET_ACCOUNT, SYSTEM_NAMESPACE, unscheduled)
-        yield Newcomer(cluster, home)
+        yield

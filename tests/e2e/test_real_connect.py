@@ -20,7 +20,7 @@ def test_cluster_api_reaches_the_other_cluster_and_a_renewal_cannot_redirect_it(
             return done.stdout
 
         assert "nodes" in refusal(connect)
-        workload.kubectl("apply", "-f", str(tmp_path / "manifests/users/cluster-api.yaml"))
+        workload.kubectl("apply", "-f", "-", stdin=user.run("fivespot connect prod --only user"))
         workload.user_kubeconfig(tmp_path / "admin.conf", "admin", group="system:masters")
         assert "clusterctl init" in refusal("fivespot connect prod --kubeconfig admin.conf --only cluster")
         for part in ("shared", "secrets", "cluster"):

@@ -9,7 +9,7 @@ import pytest
 from e2e.newcomer import NAMESPACE, block_with, newcomer
 from e2e.real_hosts import until
 from support.doc_pages import read_page
-from support.guide import LAB, RUN_JOBS, changed
+from support.guide import RUN_JOBS, WORKSTATIONS, changed
 from support.health_check import PAGE
 from support.transcript import DOCS
 
@@ -23,7 +23,7 @@ QUICKER = {"sleep 40": "sleep 2", "1800": "20"}
 
 def lend_desks(user, desks):
     user.connect()
-    user.apply_lab(changed(LAB, PAGE).replace("20Gi", "1Mi"))
+    user.apply_lab(WORKSTATIONS.replace("20Gi", "1Mi"))
     user.list_hosts(*desks)
     (user.home / "health-check.yaml").write_text(read_page(PAGE).files["health-check.yaml"])
     user.run(block_with("apply -f health-check.yaml", PAGE))

@@ -4,7 +4,6 @@ import pytest
 
 from e2e.newcomer import newcomer
 from e2e.real_hosts import assert_only_evicted, is_tainted, wait_for_stubborn_pod
-from support.guide import LEND
 from testhosts.tenants import list_processes, stubborn_pods
 
 pytestmark = [pytest.mark.server, pytest.mark.slow, pytest.mark.long, pytest.mark.usefixtures("hosts_available")]
@@ -18,7 +17,8 @@ def test_a_server_that_was_joined_by_hand_is_lent_twice_and_keeps_no_container(t
         user.follow_other_distributions()
         user.api.create(stubborn_pods())
         for night in (1, 2):
-            user.follow("3.", LEND)
+            user.open_a_night()
+            user.run_job()
             assert is_tainted(user.nodes()[host.name])
             wait_for_stubborn_pod(host)
             user.skip_to_the_drain()
@@ -26,5 +26,5 @@ def test_a_server_that_was_joined_by_hand_is_lent_twice_and_keeps_no_container(t
             assert_only_evicted(user, "hello", at_least=night)
             assert user.nodes() == {}
             assert list_processes(host).of_cluster == []
-            user.run("fivespot override clear tbss/nights; kubectl delete -f examples/hello.yaml --cascade=foreground")
+            user.run("fivespot override clear tbss/nights; kubectl delete job/hello --cascade=foreground")
             user.wait_until_closed()

@@ -1,17 +1,26 @@
-"""The seven pages of the guide work in their order, on one cluster with real Cluster API and test hosts."""
+"""The seven pages of the guide work in their order, on one cluster with real Cluster API and test hosts.
+
+The reader has the wheel, and no checkout.
+"""
 
 import csv
 import json
 import re
+import sysconfig
+from collections import Counter
+from contextlib import contextmanager
 
 import pytest
 
 from controlplane import select, tally
-from e2e.newcomer import NAMESPACE, installed
+from e2e.newcomer import NAMESPACE, Newcomer, managers
 from e2e.real_hosts import assert_only_evicted, is_tainted, until, wait_for_stubborn_pod
+from harness import FLEET_ACCOUNT, SERVICE_ACCOUNT, SYSTEM_NAMESPACE
 from support.doc_pages import read_page
 from support.guide import changed
 from support.transcript import DOCS, shell
+from support.wheel import install_wheel
+from testhosts import HostCluster
 from testhosts.cluster import SMALL_USER
 from testhosts.lan import Lan
 from testhosts.pod_network import FIXED_NETWORK, deploy_pod_network
@@ -83,17 +92,51 @@ def assert_back(user, lent):
         host.run("test ! -e /etc/kubernetes/kubelet.conf")
 
 
+@contextmanager
+def reader_with_wheel(folder):
+    """They have installed fivespot as the first page says, in a cluster that has no node yet."""
+    home, programs = folder / "home", install_wheel(folder / "plugin")
+    home.mkdir()
+    with HostCluster(3, installed=False, connected=False) as cluster:
+        user = Newcomer(cluster, home)
+        user.environment["PATH"] = user.environment["PATH"].replace(sysconfig.get_path("scripts"), str(programs))
+        assert user.run("command -v kubectl-fivespot").startswith(str(programs))
+        reader = Reader(user, "existing-cluster.md")
+        reader.take_steps(2)
+        # Processes stand in for the Pods. The manifests lack this field, so it outlasts the next installation.
+        unscheduled = {"spec": {"template": {"spec": {"schedulerName": "none"}}}}
+        for name in (SERVICE_ACCOUNT, FLEET_ACCOUNT):
+            user.api.patch("apps/v1", "Deployment", name, SYSTEM_NAMESPACE, unscheduled)
+        user.run(f"kubectl -n {SYSTEM_NAMESPACE} delete replicasets,pods --all")
+        with managers(cluster):
+            yield reader
+
+
+def times_joined(user):
+    created = select(user.cluster.plane.audit(), verbs="create", resource="nodes", code=201)
+    return Counter(entry["objectRef"]["name"] for entry in created)
+
+
+def end_the_night(user, lent):
+    user.skip_to_the_drain()
+    user.run("kubectl wait sm --all --for=jsonpath='{.status.phase}'=Inactive --timeout=170s")
+    user.run(f"kubectl wait sm {' '.join(host.name for host in lent)} --for=condition=HostVacated")
+    user.run("fivespot override clear tbss/nights")
+    assert_back(user, lent)
+    user.wait_until_closed()
+
+
+def wait_for_training(user):
+    until(lambda: user.api.get("batch/v1", "Job", "train", TEAM)["status"].get("ready"), timeout=300, what="it runs")
+
+
 def lend_a_server(reader, user):
     user.lab.write_text(user.adapted(user.lab.read_text()))
-    reader.take_steps(3)
-    assert is_tainted(user.nodes()[user.name])
-    wait_for_stubborn_pod(user.host)
-    reader.take_steps(4)
-    assert_only_evicted(user, "hello")
-    assert_back(user, [user.host])
+    # The preparation would have taken this time.
+    user.wait_until_connected()
     reader.take_steps()
+    assert times_joined(user)[user.name] == 2
     assert_back(user, [user.host])
-    user.wait_until_closed()
 
 
 def run_a_job(reader, user, training):
@@ -109,6 +152,11 @@ def run_a_job(reader, user, training):
     assert not any(map(may_read, ("scheduledmachines", "secrets")))
     reader.take_steps(3, researcher)
     reader.take_steps(4)
+    wait_for_training(user)
+    assert is_tainted(user.nodes()[user.name])
+    wait_for_stubborn_pod(user.host)
+    end_the_night(user, [user.host])
+    assert_only_evicted(user, "train")
     assert training.events() == ["loaded", "saved"]
     reader.take_steps(environment=researcher)
     assert shell(f"kubectl fivespot timeline {NAMESPACE}/tbss/nights --to +7d", researcher).returncode == 0
@@ -140,35 +188,39 @@ def add_forty(reader, user, training):
         user.run(read_page(reader.page, section).steps[0].script)
     until(lambda: len(user.run("kubectl get sm -o name").split()) == 2, what="the other members are gone")
 
-    saved = training.steps()[-1]
-    reader.take_steps(4)
-    assert [is_tainted(node) for _, node in sorted(user.nodes().items())] == [True, True, False]
-    until(lambda: training.steps()[-1] > saved, what="the Job goes on in the grown set")
+    saved, lent = training.steps()[-1], user.cluster.hosts[:-1]
     reader.take_steps()
-    assert_back(user, user.cluster.hosts[:-1])
+    assert [times_joined(user)[host.name] for host in lent] == [5, 2]
+    assert_back(user, lent)
+    assert training.events() == ["loaded", "saved"], "a waiting Job has landed in the rehearsal"
+
+    user.open_a_night()
+    user.run("kubectl wait sm --all --for=condition=MachineReady --timeout=170s")
+    assert [is_tainted(node) for _, node in sorted(user.nodes().items())] == [True, True, False]
+    wait_for_training(user)
+    until(lambda: training.steps()[-1] > saved, what="the Job goes on in the grown set")
+    end_the_night(user, lent)
     assert "succeeded" not in user.api.get("batch/v1", "Job", "render", TEAM)["status"], "one hour is too short for it"
-    user.wait_until_closed()
     user.run("kubectl wait sms/lab --for=condition=Ready")
 
 
 def operate(reader, user, training):
     (user.home / "operators.url").write_text("json://127.0.0.1")
-    kustomization = user.home / "kustomization.yaml"
-    # The managers run as processes here, so the apply has to leave their Deployments scaled as they are.
-    scaled = "replicas: [{name: 5spot-controller, count: 0}, {name: 5spot-fleet, count: 1}]\n"
-    kustomization.write_text(changed(kustomization.read_text(), reader.page, kustomization.name) + scaled)
     reader.take_steps(5)
     owners = csv.DictReader((user.home / "month.csv").read_text().splitlines())
-    assert {("4", "0"), ("1", "0")} <= {(row["activations"], row["lateHandbacks"]) for row in owners}
+    assert {("2", "0"), ("1", "0")} <= {(row["activations"], row["lateHandbacks"]) for row in owners}
 
     training.end_at(training.steps()[-1] + 2)
     user.make_certificate()
     reader.take_steps(7)
-    assert list(user.nodes()) == [host.name for host in user.cluster.hosts[1:]]
+    assert [times_joined(user)[host.name] for host in user.cluster.hosts[:-1]] == [6, 5], "only one is rehearsed"
+    user.run(f"fivespot reclaim {user.name} --for 65m")
+    user.open_a_night()
     user.lab.write_text(changed(user.lab.read_text(), reader.page))
     reader.take_steps()
 
     until(lambda: training.status().get("succeeded"), timeout=300, what="the Job is complete")
+    assert list(user.nodes()) == [host.name for host in user.cluster.hosts[1:]]
     assert training.events() == [*3 * ["loaded", "saved"], "finished"]
     assert training.steps() == list(range(1, len(training.steps()) + 1)), "a step was lost or repeated"
     assert "failed" not in training.status(), "a drain has used up a retry"
@@ -192,7 +244,8 @@ def uninstall(reader, user):
 @pytest.mark.parametrize("saving_seconds", [1, pytest.param(40, marks=pytest.mark.long)])
 def test_a_job_outlasts_the_growth_of_the_set_and_the_uninstall_spares_the_permanent_node(tmp_path, saving_seconds):
     """The page's 40 seconds exceed the default grace period of a Pod."""
-    with installed(tmp_path, hosts=3) as user, Lan(user.cluster.plane) as lan:
+    with reader_with_wheel(tmp_path) as reader, Lan(reader.user.cluster.plane) as lan:
+        user = reader.user
         deploy_pod_network(user.cluster.plane, "iptables")
         for host in user.cluster.hosts:
             lan.plug_in(host)
@@ -208,7 +261,6 @@ def test_a_job_outlasts_the_growth_of_the_set_and_the_uninstall_spares_the_perma
 
         before = permanent_node()
         training = Training(user, saving_seconds)
-        reader = Reader(user, "existing-cluster.md")
         # Test hosts come prepared, and must not change the kernel. `./dev prove prepare` runs the playbook.
         reader.turn_to("prepare-a-server.md")
         reader.turn_to("lend-a-server.md")

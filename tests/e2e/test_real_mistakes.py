@@ -69,7 +69,6 @@ MISTAKES = BY_HAND | BY_CONNECT
 
 
 def create_set_ups(user):
-    user.run("fivespot connect prod --only shared | kubectl apply -f -")
     connect = 'fivespot connect prod --workload-kubeconfig "$KUBECONFIG" --only secrets --only cluster'
     printed = json.loads(user.run(f"{connect} -o json 2>/dev/null"))["items"]
     printed += yaml.safe_load_all(user.adapted(LAB))
@@ -102,9 +101,9 @@ def assert_a_user_without_roles_is_not_stored(user, namespace):
     read_secret = f"kubectl -n {namespace} get secret prod-kubeconfig -o jsonpath={{.data.value}}"
     stored = user.run(read_secret)
     remedy = until(finding, what="doctor names the kubeconfig")["command"]
-    user.run("kubectl delete -f manifests/users/cluster-api.yaml")
+    user.run("fivespot connect prod --only user | kubectl delete -f -")
     user.run(f"! {{ {remedy}; }}")
-    user.run("kubectl apply -f manifests/users/cluster-api.yaml")
+    user.run("fivespot connect prod --only user | kubectl apply -f -")
     assert user.run(read_secret) == stored
 
 
@@ -115,7 +114,6 @@ def assert_no_findings(user):
 
 def test_each_mistake_is_named_by_day_and_its_remedy_cures_it(tmp_path):
     with newcomer(tmp_path) as user:
-        user.run("kubectl apply -f manifests/users/cluster-api.yaml")
         shutil.copy(user.control_plane_node.kubeconfig, tmp_path / "CLUSTER_API_CONF")
         shutil.copy(user.cluster.plane.ca_file, tmp_path / "CA_FILE")
         user.run("kubectl create namespace k0smotron")

@@ -11,6 +11,7 @@ import yaml
 
 from e2e.newcomer import block_with
 from e2e.office import BALANCER, NODE_PORT, office
+from support.doc_pages import Step, Walkthrough
 from support.guide import LAB, LEND, UNGUARDED_LAB
 from support.releases import guard_files
 from support.transcript import DOCS
@@ -156,26 +157,19 @@ def test_the_rehearsal_fails_on_a_desk_that_drops_the_tunnel_and_troubleshooting
         closed.run("iptables -A INPUT -p udp --dport 8472 -j DROP")
         user.apply_lab()
         user.list_hosts(closed, sound)
-        check = block_with("network-peer", LEND)
-        # No server is lent yet, so nothing is checked.
-        with pytest.raises(AssertionError, match="timed out"):
-            user.run(check.replace("=1m", "=5s"))
-        user.follow("3.", LEND)
-        user.run("kubectl wait sm --all --for=condition=MachineReady --timeout=2m")
-
-        with pytest.raises(AssertionError, match="timed out"):
-            user.run(check)
-        rows = user.run(block_with("app=network-check", TROUBLESHOOTING)).splitlines()[1:]
-        assert {row.split()[6]: row.split()[1] for row in rows} == {closed.name: "0/1", sound.name: "1/1"}
+        lab.until(lambda: user.run("kubectl wait sm/host-2 --for=condition=Ready"), what="both desks are listed")
+        rehearsal = user.adapted(block_with("fivespot rehearse", TROUBLESHOOTING))
+        failure = "host-1 failed ... does not reach a Pod ... 8472/udp ... host-2 passed ..."
+        Walkthrough({}, [Step(0, rehearsal, f"... {failure}")]).run(user.home, user.environment, 750)
         assert "8472" in closed.run("nft list ruleset")
 
         closed.run("iptables -I INPUT -p udp --dport 8472 -j ACCEPT")
-        user.run(check)
+        user.follow("3.", LEND)
 
         user.run(user.adapted(block_with('"enabled": false', TROUBLESHOOTING)))
-        lab.until(lambda: user.status()["phase"] == "Disabled", what="the desk has left the cluster")
-        assert sound.name in user.nodes()
-        user.run(block_with("network-check.yaml", TROUBLESHOOTING))
+        user.open_a_night()
+        lab.until(lambda: sound.name in user.nodes(), what="the other desk has joined")
+        assert (user.status()["phase"], closed.name in user.nodes()) == ("Disabled", False)
 
 
 @LONG

@@ -59,10 +59,7 @@ class Trader:
         return self.user.api.list("cluster.x-k8s.io/v1beta2", "Machine", NAMESPACE)
 
     def run_job(self):
-        job = HELLO.replace("pool: lab", "pool: racks")
-        (self.user.home / "job.yaml").write_text(self.user.adapted(job))
-        self.user.run("kubectl delete --ignore-not-found -f job.yaml; kubectl apply -f job.yaml")
-        self.user.run("kubectl wait job/hello --for=jsonpath='{.status.ready}'=1 --timeout=170s")
+        self.user.run_job(HELLO.replace("pool: lab", "pool: racks"))
 
     def assert_back(self):
         assert (self.machines(), self.user.nodes()) == ([], {})

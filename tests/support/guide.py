@@ -5,6 +5,7 @@ A change is a block of ``text`` whose first line says where it goes, as in ``# l
 
 import re
 from itertools import takewhile
+from pathlib import Path
 
 from .transcript import DOCS
 
@@ -14,7 +15,8 @@ LEND = DOCS / "guides/lend-a-server.md"
 RUN_JOBS = DOCS / "guides/run-jobs.md"
 LAB = (DOCS.parent / "manifests/examples/lab.yaml").read_text()
 UNGUARDED_LAB = LAB.replace("enforceOnHost: true", "enforceOnHost: false")
-HELLO = (DOCS.parent / "examples/hello.yaml").read_text()
+WORKSTATIONS = (DOCS.parent / "manifests/examples/workstations.yaml").read_text()
+HELLO = Path(__file__).with_name("hello.yaml").read_text()
 KUEUE = (DOCS.parent / "examples/kueue.yaml").read_text()
 
 _CHANGE = re.compile(r"^```text\n( *# (\S+), (above|below|in place of) (\S+)\n.*?)^```$", re.MULTILINE | re.DOTALL)

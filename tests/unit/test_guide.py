@@ -3,6 +3,7 @@
 import os
 import re
 import subprocess
+import sysconfig
 import termios
 
 import pytest
@@ -12,11 +13,12 @@ from click.testing import CliRunner
 from fivespot.cli.main import cli
 from support.control_plane_node import ControlPlaneNode
 from support.doc_commands import PAGES
-from support.doc_pages import manifests_of, read_page
-from support.guide import CONNECT, HELLO, LAB, LEND, PREPARE, RUN_JOBS, changed, changes_on
+from support.doc_pages import Walkthrough, blocks_run_by, manifests_of, read_page
+from support.guide import CONNECT, HELLO, LAB, RUN_JOBS, WORKSTATIONS, changed, changes_on
 from support.transcript import DOCS
 
-BRANCHES = [page for page in PAGES if changes_on(page, "lab.yaml")]
+BRANCHES = {page.name: changed(LAB, page) for page in PAGES if changes_on(page, "lab.yaml")}
+BRANCHES["workstations.yaml"] = WORKSTATIONS
 
 
 def template_of(lab):
@@ -31,20 +33,34 @@ def test_no_page_defines_the_set_again():
     assert "lab" not in names
 
 
-def test_the_first_job_takes_at_most_30_commands():
-    """A command is what the reader enters at one prompt. The second bound keeps anyone from merely joining lines."""
-    sections = [section for page in (CONNECT, PREPARE, LEND) for section in page.read_text().split("\n## ")]
-    # A section without a number has remedies, which are not on every reader's way.
-    text = "\n".join(section for section in sections if section[0].isdigit())
-    text = text[: text.index("```\n", text.index("$ kubectl logs job/hello")) + 3].replace("\\\n", "")
-    lines = [
-        line
-        for language, block in re.findall(r"^```(sh|console)\n(.*?)^```", text, re.MULTILINE | re.DOTALL)
-        for line in block.splitlines()
-        if language == "sh" or line.startswith("$ ")
-    ]
-    assert 20 < len(lines) <= 30
-    assert sum(len(re.split(r"&&|\|\||;", line)) for line in lines) <= 32
+def commands_on(page):
+    """Commands that are joined count singly. A pipeline is one, together with the parentheses at its start."""
+    text = page.read_text().replace("\\\n", "")
+    for language, block in re.findall(r"^ *```(sh|console)\n(.*?)^ *```", text, re.MULTILINE | re.DOTALL):
+        for line in block.splitlines():
+            if language == "sh" or line.startswith("$ "):
+                yield from filter(str.strip, re.split(r"&&|\|\||;", re.sub(r"^\$ \(.*?\) +\|", "", line)))
+
+
+def test_the_first_rehearsal_ends_after_at_most_18_commands_and_the_daily_work_begins_after_35():
+    page, commands = CONNECT, []
+    while page.name != "routine-tasks.md":
+        commands += commands_on(page)
+        page = page.with_name(re.search(r"^Next: \[.*\]\((.*)\)\.\n\Z", page.read_text(), re.MULTILINE)[1])
+    first_rehearsal = next(number for number, each in enumerate(commands, 1) if "fivespot rehearse" in each)
+    assert 10 < first_rehearsal <= 18
+    assert len(commands) <= 35
+
+
+def test_the_example_for_workstations_only_adds_to_that_of_the_lab(tmp_path):
+    [block] = blocks_run_by(DOCS / "guides/workstations.md", "tests/unit/test_guide.py")
+    plugin = block.steps[0]._replace(script=block.steps[0].script.replace("kubectl fivespot", "kubectl-fivespot"))
+    Walkthrough({}, [plugin]).run(tmp_path, {"PATH": f"{sysconfig.get_path('scripts')}:{os.defpath}"}, 60)
+    schedule, machine_set = yaml.safe_load_all((tmp_path / "lab.yaml").read_text())
+    assert machine_set["spec"]["hosts"][0].pop("labels") == {"workstation-login": "ana"}
+    joining = machine_set["spec"]["template"]["spec"]["bootstrapSpec"]["spec"]["joinConfiguration"]
+    del joining["nodeRegistration"]["kubeletExtraArgs"][-3:]
+    assert [schedule, machine_set] == list(yaml.safe_load_all(LAB))
 
 
 @pytest.mark.parametrize("page", [CONNECT, DOCS / "guides/routine-tasks.md"], ids=lambda page: page.name)
@@ -76,17 +92,17 @@ def test_every_reset_spares_etcd_and_names_containerds_socket():
     assert all("criSocket" in text for text in examples if "kubeadm reset" in text)
 
 
-@pytest.mark.parametrize("page", BRANCHES, ids=lambda page: page.name)
-def test_a_change_outlasts_the_spreadsheet_and_the_jobs_still_fit(page, tmp_path):
+@pytest.mark.parametrize("text", BRANCHES.values(), ids=BRANCHES)
+def test_a_change_outlasts_the_spreadsheet_and_the_jobs_still_fit(text, tmp_path):
     lab, inventory = tmp_path / "lab.yaml", tmp_path / "servers.csv"
-    lab.write_text(changed(LAB, page))
+    lab.write_text(text)
     inventory.write_text("name,infrastructure.address\nlab-1,192.0.2.41\nlab-2,192.0.2.42\n")
     for command in (["hosts", str(inventory), f"--into={lab}"], ["timeline", "-f", str(lab)]):
         result = CliRunner().invoke(cli, command)
         assert result.exit_code == 0, result.output
 
     template = template_of(lab.read_text())
-    assert template == template_of(changed(LAB, page))
+    assert template == template_of(text)
     assert template["handback"]["announce"]
     objects = [yaml.safe_load(HELLO), *manifests_of(RUN_JOBS)]
     pods = [obj["spec"]["template"]["spec"] for obj in objects if obj["kind"] == "Job"]

@@ -1,4 +1,4 @@
-"""Runs the guide's Ansible commands against a server, through real SSH and sudo."""
+"""Runs the guide's `fivespot prepare` against a server, through real SSH and sudo."""
 
 from __future__ import annotations
 
@@ -9,7 +9,6 @@ from collections.abc import Sequence
 from pathlib import Path
 from typing import NamedTuple, Protocol
 
-from proofs.proof import REPOSITORY
 from support.doc_pages import blocks_run_by, read_page
 from support.guide import LAB
 from support.transcript import DOCS
@@ -32,6 +31,12 @@ chown -R admin /home/admin/.ssh
 """
 
 
+def _command_of(page: Path) -> str:
+    """Return the page's command for a shell that has neither kubectl nor a terminal."""
+    [block] = blocks_run_by(page, _THIS_FILE)
+    return f"{block.steps[0].script.strip().replace('kubectl fivespot', 'kubectl-fivespot')} --ask-become-pass"
+
+
 class Console(Protocol):
     def run(self, script: str) -> str: ...
 
@@ -52,20 +57,18 @@ class Route(NamedTuple):
 
 
 class Administrator:
-    """They have a checkout, and an account on a server that has booted. Its sudo asks for a password."""
+    """They have the plugin, and an account on a server that has booted. Its sudo asks for a password."""
 
     def __init__(self, home: Path, console: Console, route: Route) -> None:
         self.home, self._console, self._route = home, console, route
-        (self.home / "servers").symlink_to(REPOSITORY / "servers")
         (self.home / "preparation.yaml").write_text(read_page(_PREPARE).files["preparation.yaml"])
         # The test cluster joins nodes as a cluster of the guest's version would, but its API server may be newer.
         self.add_setting(f"kubernetes: v{KUBELET}")
         self.write_lab(LAB)
         console.run(_ADD_USER)
-        make_key, self._playbook = (block.steps[0].script.strip() for block in blocks_run_by(_PREPARE, _THIS_FILE))
-        [undo] = blocks_run_by(_UNINSTALL, _THIS_FILE)
-        self._undo = undo.steps[0].script.strip()
-        self._expect(make_key)
+        self._playbook, self._undo = _command_of(_PREPARE), _command_of(_UNINSTALL)
+        # They reach no cluster, so the command could not rule out that a Secret has a key, and would make none.
+        self._expect("ssh-keygen -t ed25519 -N '' -f lab-key")
 
     @classmethod
     def of_guest(cls, lender: Lender, guest: Guest) -> Administrator:

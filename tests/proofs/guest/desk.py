@@ -1,4 +1,4 @@
-"""The guest as a workstation, prepared by the playbook and lent with the lines of workstations.md."""
+"""The guest as a workstation, prepared by the playbook and lent with the example of workstations.md."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ from e2e.newcomer import block_with
 from e2e.nights.lending import HOUR
 from e2e.nights.night import Outcome
 from proofs.proof import REPORTS, Budget, Result
-from support.guide import LAB, changed
+from support.guide import WORKSTATIONS
 from support.transcript import DOCS
 from testguest import prepare, unavailable
 from testhosts import NAMESPACE
@@ -27,7 +27,6 @@ from .lender import HOST, Lender, lender, use_kubelet_defaults
 from .outcome import outcome_of
 from .server import Server
 
-_PAGE = DOCS / "guides/workstations.md"
 _LOGS = REPORTS / "desk"
 _HOST_ID = "SN-4711"
 _DISK_PERCENT = 88
@@ -110,7 +109,7 @@ class Desk:
             "systemctl unmask systemd-logind; systemctl daemon-reload"
         )
         assert "yes" in self._run(_CAN_SUSPEND), "the guest cannot suspend anyway"
-        self._admin.write_lab(changed(LAB, _PAGE).replace("login: ana", "login: owner"))
+        self._admin.write_lab(WORKSTATIONS.replace("login: ana", "login: owner"))
         self._admin.prepare()
         refusal = self._run("! systemctl suspend 2>&1").strip()
         assert "yes" not in self._run(_CAN_SUSPEND), "a desktop would still offer to suspend"
@@ -118,7 +117,7 @@ class Desk:
 
     def another_computer(self) -> list[str]:
         """The playbook has recorded the guide's hostID, and the set expects another one at this address."""
-        lab = changed(LAB, _PAGE).replace("20Gi", "300Mi")
+        lab = WORKSTATIONS.replace("20Gi", "300Mi")
         self._lender.apply_guide(self._server.guest.ssh_port, lab.replace(_HOST_ID, "SN-0815"))
         self._lender.open_until(int(time.time() + HOUR))
         self._lender.until(lambda: "another hostID" in self._lender.status.message, "the status names the refusal")

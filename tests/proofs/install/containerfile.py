@@ -13,6 +13,7 @@ from release.programs import run
 from support.doc_pages import Walkthrough, blocks_run_by, read_page
 from support.registry import log_in_skopeo, running_registry
 from support.transcript import DOCS
+from support.wheel import install_wheel
 
 from .cluster import BareCluster, Facts, SwitchedMachine, steps
 from .pod import Unpacked
@@ -22,43 +23,43 @@ _REGISTRY = "registry.example.com"
 
 
 def _prove(scratch: Path) -> Facts:
-    build, install = blocks_run_by(_PAGE, "tests/proofs/install/containerfile.py")
-    checkout = scratch / "checkout"
+    [build] = blocks_run_by(_PAGE, "tests/proofs/install/containerfile.py")
+    home = scratch / "home"
+    checkout = home / "fivespot"
     files = run("git", "-C", REPOSITORY, "ls-files", "-z", "--cached", "--others", "--exclude-standard")
-    checkout.mkdir()
+    checkout.mkdir(parents=True)
     run("tar", "--create", f"--file={scratch}/files.tar", f"--directory={REPOSITORY}", "--null", "-T-", stdin=files)
     run("tar", "--extract", f"--file={scratch}/files.tar", f"--directory={checkout}")
 
     with running_registry() as host:
         environment = _podmans_environment(scratch, host)
-        script = build.steps[0].script.replace(_REGISTRY, host)
+        script = build.steps[0].script.replace(_REGISTRY, host).replace("~/fivespot", shlex.quote(str(checkout)))
         # The image has to run here, so this computer stands for the nodes.
         script = script.replace("linux/amd64", f"linux/{native_architecture()}")
         [reference] = {word for word in script.split() if word.startswith(host)}
         # These stand for the base image in a public registry, and for the public index of wheels.
         own = shlex.join([f"--build-arg=BASE={_export_base(scratch)}", *pip_secrets(scratch)])
         step = build.steps[0]._replace(script=script.replace("podman build", f"podman build {own}"))
-        Walkthrough({}, [step]).run(checkout, {**os.environ, **environment}, 1800)
+        Walkthrough({}, [step]).run(home, {**os.environ, **environment}, 1800)
         image = Image(scratch / "pulled" / "oci")
         image.layout.parent.mkdir()
         run("skopeo", "copy", "--src-tls-verify=false", f"docker://{reference}", f"oci:{image.layout}", env=environment)
     yield "Built and pushed by", f"{run('podman', '--version').strip()}; {image.size / 1e6:.0f} MB compressed"
 
-    kustomization = read_page(_PAGE).files["kustomization.yaml"].replace(_REGISTRY, host)
-    apply, _wait = install.steps[0].script.splitlines()
+    [install] = read_page(_PAGE, "2.").steps
     with BareCluster({reference: Unpacked.of(image)}) as cluster:
         plane = cluster.plane
         plane.kubectl("delete", "namespace", SYSTEM_NAMESPACE)
         kubectl = {"KUBECONFIG": str(plane.admin_kubeconfig), "KUBECACHEDIR": str(scratch / "kubectl")}
-        kubectl["PATH"] = f"{Path(plane.binaries.kubectl).parent}{os.pathsep}{os.defpath}"
-        step = install.steps[0]._replace(script=apply)
-        Walkthrough({"kustomization.yaml": kustomization}, [step]).run(checkout, kubectl, 300)
+        programs = (install_wheel(scratch / "plugin"), Path(plane.binaries.kubectl).parent, os.defpath)
+        kubectl["PATH"] = os.pathsep.join(map(str, programs))
+        Walkthrough({}, [install._replace(script=install.script.replace(_REGISTRY, host))]).run(home, kubectl, 300)
         cluster.wait_established()
         for deployment in ("5spot-controller", "5spot-fleet"):
             cluster.pod(deployment)
         SwitchedMachine(cluster, cluster.namespace("guide")).wait_ready()
         assert cluster.forbidden() == []
-    yield f"`{apply}`", "a Pod of each Deployment becomes ready with that image, and brings a machine up"
+    yield "`fivespot install`", "a Pod of each Deployment becomes ready with that image, and brings a machine up"
 
 
 def _podmans_environment(scratch: Path, host: str) -> dict[str, str]:

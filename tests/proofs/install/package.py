@@ -30,6 +30,16 @@ pytest -q
 fivespot manifests greeting_operator:OPERATOR --image registry.example.com/greeting-operator:0.1.0
 """
 """The commands of deploying.md that need no registry."""
+_WITHOUT_A_CHECKOUT = """
+kubectl fivespot install --image registry.example.com/fivespot --messages > install.yaml
+grep -q 'image: registry.example.com/fivespot:' install.yaml
+kubectl fivespot example workstations > lab.yaml
+python -c 'from fivespot._files import SERVERS; assert (SERVERS / "prepare.yaml").is_file()'
+advice=$(! fivespot timeline -f lab.yaml --png week.png 2>&1)
+eval "${advice#*; run }"
+fivespot timeline -f lab.yaml --png week.png
+"""
+"""The commands that print the package's files, and the advice on a missing extra, which is followed word for word."""
 
 
 class _User:
@@ -77,12 +87,16 @@ def _install_and_use(url: str, home: Path) -> str:
     user = _User(home)
     user.install(url, "demo")
     user.follow("demo", _script("fivespot demo --headless --for 20s", {}))
+    user.follow("guide", _script(_WITHOUT_A_CHECKOUT, {}))
     user.install(url, "testing")
     user.follow("provider", read_page(_PAGES / "write-a-provider.md"))
     for page in (_PAGES / "write-a-controller.md", _PAGES / "operators.md"):
         user.follow(page.stem, _script(_PYTEST, python_files(page)))
     user.follow("new-operator", _script(_NEW_OPERATOR, {}))
-    return "the demo and the provider's guide run; the tests of the operator's guides and of a new project pass"
+    return (
+        "the demo, `install`, `example`, the advice on a missing extra and the provider's guide work; the tests of the "
+        "operator's guides and of a new project pass"
+    )
 
 
 def _script(commands: str, files: dict[str, str]) -> Walkthrough:

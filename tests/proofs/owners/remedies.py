@@ -11,7 +11,7 @@ from support.transcript import DOCS
 
 from .lab import Lab
 
-_PAGE = DOCS / "guides/prepare-a-server.md"
+_PAGE = DOCS / "reference/server.md"
 _THIS_FILE = "tests/proofs/owners/remedies.py"
 _WITH_A_REMEDY = re.compile(r'^ +"((?:Refused:|Warning:|Failed:|Stays: .*To remove it,) .*)",?$', re.MULTILINE)
 

@@ -192,7 +192,9 @@ def test_the_guide_prepares_all_servers_with_one_command_and_upgrades_one_first(
     for page, version in (("forty-servers.md", "v1.34.3"), ("routine-tasks.md", "v1.35.0")):
         checkout.set_cluster_version(version)
         [block] = blocks_run_by(DOCS / "guides" / page, "tests/unit/servers/test_playbook.py")
-        assert checkout.play(block.steps[0].script.removeprefix(PLAYBOOK))[0] == 0
+        command = block.steps[0].script.strip().replace("kubectl fivespot", "kubectl-fivespot")
+        # It asks for the password by itself only at a terminal.
+        assert checkout.play("--ask-become-pass", command)[0] == 0
     assert [server.packages()["kubelet"][:4] for server in servers] == ["1.34", "1.35"]
 
 

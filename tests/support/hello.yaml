@@ -1,4 +1,4 @@
-# A Job that prints "hello" on a lent server, and stays for an hour. Step 3 of docs/guides/lend-a-server.md runs it.
+# A Job that prints "hello" on a lent server of the guide, and stays for an hour.
 apiVersion: batch/v1
 kind: Job
 metadata: {name: hello}
