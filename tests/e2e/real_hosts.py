@@ -67,10 +67,12 @@ def failed_job_pods(api, since):
     return {pod["metadata"]["name"]: pod["status"] for pod in failed}
 
 
-def assert_only_evicted(user, job, at_least=1):
+def assert_only_evicted(user, job, at_least=1, *, rehearsed=False):
     """A scheduler that lags behind the cordon can put the Pod's successors on the Node, so the number varies."""
     created = select(user.cluster.plane.audit(), verbs="create", resource="pods", subresource="eviction", code=201)
     evicted = {entry["objectRef"]["name"] for entry in created}
+    if rehearsed:
+        evicted = {name for name in evicted if not name.startswith(f"{user.name}-rehearsal-")}
     assert len(evicted) >= at_least
     assert all(name.startswith(f"{job}-") for name in evicted), evicted
 

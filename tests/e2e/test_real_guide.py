@@ -156,7 +156,7 @@ def run_a_job(reader, user, training):
     assert is_tainted(user.nodes()[user.name])
     wait_for_stubborn_pod(user.host)
     end_the_night(user, [user.host])
-    assert_only_evicted(user, "train")
+    assert_only_evicted(user, "train", rehearsed=True)
     assert training.events() == ["loaded", "saved"]
     reader.take_steps(environment=researcher)
     assert shell(f"kubectl fivespot timeline {NAMESPACE}/tbss/nights --to +7d", researcher).returncode == 0

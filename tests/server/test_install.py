@@ -11,6 +11,7 @@ from harness import MANIFESTS
 
 REPOSITORY = "registry.example.com:5000/lab/fivespot"
 DIGEST = f"sha256:{64 * 'a'}"
+SETTINGS = ("--message-timezone=Asia/Tokyo", "--contact=Ana on 4711", "--owner-domains=a.example,b.example")
 MESSAGES = """
 resources: [manifests, manifests/messages]
 patches:
@@ -18,6 +19,7 @@ patches:
     patch: |
       - {op: add, path: /spec/template/spec/containers/0/args/-, value: --message-timezone=Asia/Tokyo}
       - {op: add, path: /spec/template/spec/containers/0/args/-, value: --contact=Ana on 4711}
+      - {op: add, path: /spec/template/spec/containers/0/args/-, value: "--owner-domains=a.example,b.example"}
 """
 
 
@@ -34,7 +36,7 @@ def by_name(text):
         ([f"--image={REPOSITORY}"], {}, "resources: [manifests]"),
         ([f"--image={REPOSITORY}@{DIGEST}"], {"digest": DIGEST}, "resources: [manifests]"),
         (
-            [f"--image={REPOSITORY}:mine", "--messages", "--message-timezone=Asia/Tokyo", "--contact=Ana on 4711"],
+            [f"--image={REPOSITORY}:mine", "--messages", *SETTINGS],
             {"newTag": "mine"},
             MESSAGES,
         ),

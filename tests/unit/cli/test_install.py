@@ -32,7 +32,11 @@ def test_an_image_that_no_node_could_pull_is_refused(image):
 
 @pytest.mark.parametrize(
     ("flags", "remedy"),
-    [(["--contact=Ana"], "add --messages"), (["--messages", "--message-timezone=Europe/Berln"], "Europe/Berlin")],
+    [
+        (["--contact=Ana"], "add --messages"),
+        (["--messages", "--message-timezone=Europe/Berln"], "Europe/Berlin"),
+        (["--messages", "--owner-domains=*.example.com"], "each subdomain"),
+    ],
 )
 def test_a_setting_of_the_messages_that_could_not_work_is_refused(flags, remedy):
     result = run("install", "--image=example.com/fivespot", *flags)

@@ -12,6 +12,7 @@ import yaml
 from fivespot import __version__
 from fivespot._files import MANIFESTS
 from fivespot.cli.shared.documents import read_objects
+from fivespot.manager.flag_values import mail_domains
 from fivespot.runtime import ConfigError
 from fivespot.schedule import load_zone
 from fivespot.schedule.errors import UnknownZone
@@ -19,9 +20,11 @@ from fivespot.schedule.errors import UnknownZone
 Json = dict[str, Any]
 
 
-def install(*, image: str, messages: bool, message_timezone: str | None, contact: str | None) -> None:
+def install(
+    *, image: str, messages: bool, message_timezone: str | None, contact: str | None, owner_domains: tuple[str, ...]
+) -> None:
     """Print the objects in an order in which kubectl can apply them."""
-    arguments = _message_arguments(message_timezone, contact)
+    arguments = _message_arguments(message_timezone, contact, owner_domains)
     if arguments and not messages:
         raise ConfigError(f"{arguments[0].partition('=')[0]} is a setting of the messages; add --messages")
     objects = _resources(MANIFESTS)
@@ -36,13 +39,14 @@ def install(*, image: str, messages: bool, message_timezone: str | None, contact
     click.echo(yaml.safe_dump_all(objects, sort_keys=False, width=110), nl=False)
 
 
-def _message_arguments(timezone: str | None, contact: str | None) -> list[str]:
+def _message_arguments(timezone: str | None, contact: str | None, owner_domains: tuple[str, ...]) -> list[str]:
     if timezone is not None:
         try:
             load_zone(timezone)
         except UnknownZone as error:
             raise ConfigError(f"--message-timezone: {error}") from error
-    given = {"--message-timezone": timezone, "--contact": contact}
+    domains = ",".join(mail_domains(owner_domains, "--owner-domains"))
+    given = {"--message-timezone": timezone, "--contact": contact, "--owner-domains": domains or None}
     # The kubelet expands $(NAME) in a container's arguments, and turns $$ into $.
     return [f"{flag}={value.replace('$', '$$')}" for flag, value in given.items() if value is not None]
 

@@ -27,6 +27,7 @@ class _Options(TypedDict):
     messages: bool
     message_timezone: str | None
     contact: str | None
+    owner_domains: tuple[str, ...]
 
 
 @click.command()
@@ -40,6 +41,12 @@ class _Options(TypedDict):
 @click.option("--messages", is_flag=True, help="Add the Deployment that sends messages, from manifests/messages.")
 @click.option("--message-timezone", metavar="ZONE", help="With --messages, the time zone of their times; default UTC.")
 @click.option("--contact", metavar="TEXT", help="With --messages, whom their readers can ask, such as a phone number.")
+@click.option(
+    "--owner-domains",
+    multiple=True,
+    metavar="DOMAIN,...",
+    help="With --messages, the mail domains whose owners get messages too; default none.",
+)
 def install(**options: Unpack[_Options]) -> None:
     """Print the objects that install this release of fivespot in a cluster.
 
