@@ -111,8 +111,13 @@
       when: refusal != ''
 
     - name: Run it on each server, which can take a few minutes
+      vars:
+        # Ansible removes this folder, in newer releases already at the end of the task.
+        pack: >-
+          file={{ lookup('config', 'DEFAULT_LOCAL_TMP') | quote }}/prepare-server.$$;
+          sh {{ playbook_dir | quote }}/pack >"$file" && echo "$file"
       ansible.builtin.script:
-        cmd: prepare-server {{ script_arguments }}
+        cmd: "{{ lookup('pipe', pack) | quote }} {{ script_arguments }}"
         executable: /bin/sh
       # In Ansible's check mode, the script has a command that changes nothing.
       check_mode: false
@@ -185,7 +190,7 @@
                   The cluster's login as lending has failed, so the server does not count as prepared.
                   The login printed: {{ printed | trim | default('nothing', true) }}.
                   The server logged: {{ log.stdout_lines | default([]) | select | join('; ') | default('nothing', true) }}.
-                  docs/guides/prepare-a-server.md#if-the-login-fails has the usual causes.
+                  docs/reference/server.md#if-the-login-fails has the usual causes.
                   If only the cluster may log in as lending, or key_from leaves out your computer,
                   write 'check_login: false' in preparation.yaml.
 
