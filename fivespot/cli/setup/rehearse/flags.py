@@ -73,13 +73,15 @@ def rehearse(**options: Unpack[_Options]) -> None:
     kill switch, is booked or opens within --for, or checks its machine-name in preKubeadmCommands. If such a cause
     arises meanwhile, the server is handed back at once.
 
-    Ctrl-C hands all servers back and cleans up. If the command is killed, doctor and the next run find what is left.
+    Ctrl-C hands all servers back and cleans up. It first gives a join that is under way three minutes to end. If the
+    command is killed, doctor and the next run find what is left.
 
     \b
     You need these rights, all but the last in the servers' namespace:
       get, list, watch, create, patch and delete on ScheduledMachines
-      list, create, patch and delete on ManualSchedules, and get on the servers' schedules
-      create on Machines, RemoteMachines and the bootstrap kind, as for any ScheduledMachine
+      get, list, create, patch and delete on ManualSchedules
+      get on the servers' schedules, and for full remedies on what why reads
+      what any new ScheduledMachine needs, such as create on Machines and RemoteMachines
       list, watch, create and delete on Pods
       list on Nodes
 

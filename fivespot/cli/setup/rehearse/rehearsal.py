@@ -39,7 +39,7 @@ class Earlier(NamedTuple):
 
 async def find_earlier(session: Session, workload: Session, plan: Plan) -> Earlier:
     found = await find_rehearsals(session, plan.namespace, (SCHEDULED_MACHINES, MANUAL_SCHEDULES))
-    twins, now = {twin_key(each.original.key).name for each in plan.candidates}, await session.now()
+    twins, now = {twin_key(each.key).name for each in plan.candidates}, await session.now()
     taken_over = {each.run for each in found if all(head.name in twins for _, head in each.objects)}
     earlier = Earlier([], [])
     for each in (*found, *await find_rehearsals(workload, plan.pod_namespace, (PODS,))):
@@ -74,13 +74,14 @@ async def run_rehearsal(
         stage = Stage(
             session, workload, clock, run, image, machines, pods, Key(plan.pod_namespace, f"rehearsal-{run.id}")
         )
+        machines.subscribe(stage.index)
         work = asyncio.create_task(_with_peer(stage, plan, earlier, show))
         try:
             await _wait_through_ctrl_c(stage, work, show)
         finally:
             work.cancel()
     # Outside of the caches, whose task groups would wrap an error.
-    return Finished(work.result(), stage.cancelled)
+    return Finished(work.result(), stage.cancelled is not None)
 
 
 async def _wait_through_ctrl_c(stage: Stage, work: asyncio.Task[list[Outcome]], show: Callable[[str], None]) -> None:
@@ -89,9 +90,12 @@ async def _wait_through_ctrl_c(stage: Stage, work: asyncio.Task[list[Outcome]], 
     except asyncio.CancelledError:
         if (task := asyncio.current_task()) is not None:
             task.uncancel()
-        stage.cancelled = True
+        stage.cancelled = stage.clock.now()
         show("")
-        warn("handing the servers back; after a second Ctrl-C, fivespot doctor finds what is left")
+        warn(
+            "handing the servers back, each once its join is over; after a second Ctrl-C they are back within --for, "
+            "and fivespot doctor finds what is left"
+        )
         await asyncio.wait([work])
 
 
@@ -104,7 +108,7 @@ async def _with_peer(stage: Stage, plan: Plan, earlier: Earlier, show: Callable[
     try:
         await _wait_for_peer(stage)
         left = await _remove_earlier(stage, plan, earlier)
-        servers = [Rounds(stage, each, left[twin_key(each.original.key).name]) for each in plan.candidates]
+        servers = [Rounds(stage, each, left[twin_key(each.key).name]) for each in plan.candidates]
         outcomes = await _all_at_once(servers, show)
     except FivespotError:
         await _remove_peer(stage, peer.head)
@@ -129,20 +133,20 @@ async def _wait_for_peer(stage: Stage) -> None:
 
 async def _remove_peer(stage: Stage, peer: Head) -> None:
     try:
-        await stage.delete(PODS, peer)
+        await stage.remove(PODS, peer)
     except FivespotError as error:
         warn(f"Pod {stage.peer} is left, and the next rehearsal finds it: {error}")
 
 
 async def _remove_earlier(stage: Stage, plan: Plan, earlier: Earlier) -> dict[str, list[tuple[Resource, Head]]]:
     """Delete what is replaced, except the objects that have the name of a new twin. Return those by that name."""
-    left: dict[str, list[tuple[Resource, Head]]] = {twin_key(each.original.key).name: [] for each in plan.candidates}
+    left: dict[str, list[tuple[Resource, Head]]] = {twin_key(each.key).name: [] for each in plan.candidates}
     for found in (*earlier.replaced, *earlier.others):
         for resource, head in found.objects:
             if resource != PODS and head.name in left:
                 left[head.name].append((resource, head))
             elif found in earlier.replaced:
-                await stage.delete(resource, head)
+                await stage.remove(resource, head)
     return left
 
 

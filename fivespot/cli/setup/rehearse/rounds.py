@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Callable, Sequence
+from contextlib import suppress
 from datetime import timedelta
 from typing import Final
 
@@ -17,7 +18,19 @@ from fivespot.lending.kinds import SCHEDULED_MACHINES
 from fivespot.lending.problems import Code
 from fivespot.lending.status import text_at
 from fivespot.providers.manual.provider import MANUAL_SCHEDULES
-from fivespot.runtime import FivespotError, Head, Key, NotFoundError, Object, Resource, Selector, merge_patch
+from fivespot.runtime import (
+    AlreadyExistsError,
+    ConflictError,
+    FivespotError,
+    Head,
+    Key,
+    NotFoundError,
+    Object,
+    Resource,
+    Selector,
+    merge_patch,
+)
+from fivespot.runtime.objects import rfc3339
 from fivespot.runtime.resources import NODES, PODS
 from fivespot.views.blockers import IDLE, Blocker
 from fivespot.views.explanation.explain import Explanation
@@ -27,16 +40,17 @@ from fivespot.views.wording import sentence
 
 from .causes import cause_of, explain_now
 from .network import OTHER_CLUSTER, START_LIMIT, is_ready, probe_pod
-from .obstacles import claimed, in_use
+from .obstacles import claimed, in_use, siblings_of
 from .outcome import Cause, Ended, Outcome, Result, Step
-from .plan import Candidate
 from .stage import FIELD_MANAGER, LOOK_INTERVAL, Stage
-from .twin import TAINT, closed_schedule, handback_start, opening, twin_key, twin_of
+from .twin import TAINT, Json, closed_schedule, handback_start, opening, twin_key, twin_of
 
 ROUNDS: Final = 2
 _FAULTS: Final = (Code.FAILED, Code.LATE, Code.NOT_LAUNCHABLE, Code.HELD)
 _MARGIN: Final = timedelta(seconds=10)
 """Before the controller's own hand-back, after which a status no longer says what the join was waiting for."""
+_JOIN_PATIENCE: Final = timedelta(minutes=3)
+"""After Ctrl-C. A guarded join that is called off is an unconfirmed hand-back (B18.12), of which owners are told."""
 _HANDOVER: Final = 3.0
 """Seconds in which the controller passes the unconfirmed hand-backs of a deleted twin to the original (B18.11)."""
 _OUT_OF_TIME: Final = "OutOfTime"
@@ -56,9 +70,9 @@ class Rounds:
     :ivar round: with ``step``, how far it is.
     """
 
-    def __init__(self, stage: Stage, candidate: Candidate, left: Sequence[tuple[Resource, Head]]) -> None:
+    def __init__(self, stage: Stage, original: Object, left: Sequence[tuple[Resource, Head]]) -> None:
         self._stage = stage
-        self._original, self._siblings = candidate
+        self._original = original
         self._twin = twin_key(self._original.key)
         self._created = dict(left)
         self._last_chance = handback_start(self._original, stage.run.end) - _MARGIN
@@ -135,9 +149,9 @@ class Rounds:
 
     async def _clean_up(self) -> None:
         """Remove the objects of a round. A twin that is deleted hands its server back, also without this command."""
-        for resource in (PODS, SCHEDULED_MACHINES, MANUAL_SCHEDULES):
+        for resource in (SCHEDULED_MACHINES, MANUAL_SCHEDULES, PODS):
             if (head := self._created.get(resource)) is not None:
-                await self._stage.delete(resource, head)
+                await self._stage.remove(resource, head)
                 if resource == SCHEDULED_MACHINES:
                     await self._wait_until_gone(head)
                 del self._created[resource]
@@ -153,7 +167,8 @@ class Rounds:
         except Ended as ended:
             further = ended.cause
         except FivespotError as error:
-            further = Cause("RequestFailed", f"the clean-up has failed, and doctor finds what is left: {error}")
+            back = f"the server is back by {rfc3339(self._stage.run.end)}, and fivespot doctor finds what is left"
+            further = Cause("RequestFailed", f"the clean-up has failed ({error}); {back}")
         if further is None:
             return outcome
         message = " ".join(map(sentence, dict.fromkeys((cause.message, further.message))))
@@ -206,15 +221,14 @@ class Rounds:
         """:raises Ended: the rehearsal must not go on."""
         obj = self._stage.machines.get(self._twin)
         if obj is None or obj.head.deleting or obj.head.uid != self._created[SCHEDULED_MACHINES].uid:
-            message = f"somebody, or another rehearsal, has deleted {self._twin.name}"
-            raise Ended(Result.INTERRUPTED, Cause(Want.DELETED, message))
+            raise self._replaced()
         twin = summarize_machine(obj)
         self._check_may_lend(twin)
         return twin
 
     def _check_may_lend(self, *twin: LendingSummary) -> None:
         stage = self._stage
-        stage.check_not_cancelled()
+        stage.check_not_cancelled(_JOIN_PATIENCE if any(map(_is_joining_with_guard, twin)) else timedelta())
         lenders = self._lenders()
         if not lenders or lenders[0].uid != self._original.head.uid or lenders[0].inputs.deleting:
             raise Ended(Result.INTERRUPTED, Cause(Want.DELETED, "its ScheduledMachine was deleted"))
@@ -223,7 +237,9 @@ class Rounds:
             raise Ended(Result.INTERRUPTED, cause)
 
     def _lenders(self) -> list[LendingSummary]:
-        found = map(self._stage.machines.get, (self._original.key, *self._siblings))
+        """Return the original and its siblings as they are now, without the twin."""
+        siblings = siblings_of(self._original, self._stage.servers, self._stage.clock.now())
+        found = (self._stage.machines.get(key) for key in (self._original.key, *siblings) if key != self._twin)
         return [summarize_machine(obj) for obj in found if obj is not None]
 
     def _peer(self) -> Object:
@@ -261,15 +277,36 @@ class Rounds:
 
     # Requests
 
-    async def _create(self, resource: Resource, body: dict[str, object]) -> Object:
-        created = await self._stage.create(resource, body)
+    async def _create(self, resource: Resource, body: Json) -> Object:
+        try:
+            created = await self._stage.create(resource, body)
+        except AlreadyExistsError:
+            message = (
+                f"{resource.kind} {self._twin.name} exists already; wait if it is of another rehearsal, or rename it"
+            )
+            raise Ended(Result.FAILED, Cause(Reason.NAME_TAKEN, message)) from None
         self._created[resource] = created.head
         return created
 
-    async def _patch(self, resource: Resource, head: Head, change: dict[str, dict[str, object]]) -> None:
-        """Change the object with this uid, whatever its controller has written to it since."""
-        patch = merge_patch({**change, "metadata": {**change.get("metadata", {}), "uid": head.uid}})
-        await self._stage.session.client.patch(resource, self._twin, patch, field_manager=FIELD_MANAGER)
+    async def _patch(self, resource: Resource, head: Head, change: Json) -> None:
+        """Change an object that its controller writes too."""
+        client = self._stage.session.client
+        while (current := await client.get(resource, self._twin)).head.uid == head.uid:
+            self._stage.check_not_cancelled()
+            with suppress(ConflictError):
+                await client.patch(resource, self._twin, merge_patch(change, current.head), field_manager=FIELD_MANAGER)
+                return
+            await asyncio.sleep(LOOK_INTERVAL)
+        raise self._replaced()
+
+    def _replaced(self) -> Ended:
+        message = f"somebody, or another rehearsal, has deleted {self._twin.name}"
+        return Ended(Result.INTERRUPTED, Cause(Want.DELETED, message))
+
+
+def _is_joining_with_guard(twin: LendingSummary) -> bool:
+    status = twin.status
+    return status.has_machine and not status.node and status.host is not None and status.host.guarded
 
 
 def _is_unattended(explanation: Explanation) -> bool:

@@ -5,11 +5,13 @@ from __future__ import annotations
 import asyncio
 from collections.abc import Awaitable, Callable
 from contextlib import suppress
-from dataclasses import dataclass
+from dataclasses import dataclass, field
+from datetime import datetime, timedelta
 from typing import Final
 
 from fivespot.cli.shared.cluster.session import Session
-from fivespot.runtime import Clock, ConflictError, Head, Informer, Key, Object, Resource
+from fivespot.lending.server_view import Servers, binding_of
+from fivespot.runtime import Change, Clock, ConflictError, Head, Informer, Key, Object, Resource
 from fivespot.runtime.resources import PODS
 
 from .network import fault_of, is_ready, is_running
@@ -27,7 +29,7 @@ class Stage:
 
     :param workload: the cluster that the servers join, which has the Pods.
     :param clock: shows the API server's time.
-    :param cancelled: the user has pressed Ctrl-C.
+    :param cancelled: when the user has pressed Ctrl-C.
     """
 
     session: Session
@@ -38,16 +40,24 @@ class Stage:
     machines: Informer
     pods: Informer
     peer: Key
-    cancelled: bool = False
+    cancelled: datetime | None = None
+    servers: Servers = field(default_factory=Servers)
 
-    def check_not_cancelled(self) -> None:
-        if self.cancelled:
+    def index(self, change: Change) -> None:
+        """Keep ``servers`` up to date with a change of a ScheduledMachine."""
+        if (obj := self.machines.get(change.key)) is None:
+            self.servers.remove(change.key)
+        else:
+            self.servers.put(binding_of(obj))
+
+    def check_not_cancelled(self, patience: timedelta = timedelta()) -> None:
+        if self.cancelled is not None and self.cancelled + patience <= self.clock.now():
             raise Ended(Result.INTERRUPTED, Cause("Cancelled", "you have pressed Ctrl-C"))
 
     async def create(self, resource: Resource, body: Json) -> Object:
         return await self._session_of(resource).client.create(resource, body, field_manager=FIELD_MANAGER)
 
-    async def delete(self, resource: Resource, head: Head) -> None:
+    async def remove(self, resource: Resource, head: Head) -> None:
         # Another run may have the name by now.
         with suppress(ConflictError):
             await self._session_of(resource).client.delete(resource, Key(head.namespace, head.name), uid=head.uid)

@@ -2,14 +2,17 @@
 
 import asyncio
 import json
+from dataclasses import replace
 
 import pytest
 
 from fivespot.cli.setup.demo.sample import STAND_INS
 from fivespot.cli.setup.rehearse.twin import twin_key
+from fivespot.cli.shared.cluster import flags
 from fivespot.lending.kinds import SCHEDULED_MACHINES
 from fivespot.runtime import Key
 from fivespot.runtime.resources import CLUSTER_ROLE_BINDINGS, DEPLOYMENTS, PODS
+from fivespot.testing.faults import Rule
 
 DIAL = "failed to connect to host: not connected: client connect: ssh dial:"
 NOT_REACHED = {"phase": "Running"}
@@ -58,7 +61,7 @@ def test_a_server_that_passes_is_lent_twice_and_leaves_no_trace(theatre, tmp_pat
     assert (post.inboxes, theatre.rig.json("report")["rows"]) == ({}, report)
     theatre.lab.until(1, "19:05")
     assert theatre.rig.run("why sms/lab").exit_code == 0
-    assert theatre.host(1).running
+    assert theatre.lent() == [1, 2]
 
 
 @pytest.mark.contract("H1")
@@ -101,7 +104,7 @@ def test_each_fault_gets_its_cause_and_the_other_servers_pass(theatre, tmp_path)
         assert (cause in outcome["cause"], remedy in advice(outcome)) == (True, True), outcome
         # Of what is deleted, only the events are left.
         assert all("rehearsal" not in each["command"] or " events " in each["command"] for each in outcome["remedies"])
-    assert not any(theatre.host(number).running for number in range(1, 7))
+    assert theatre.lent() == []
     assert post.inboxes == {}
 
 
@@ -179,6 +182,33 @@ def test_a_peer_that_does_not_start_blames_no_server(theatre):
     assert (theatre.created(SCHEDULED_MACHINES), theatre.left()) == ([], [])
 
 
+def test_the_pods_run_where_the_workload_kubeconfig_says(theatre, monkeypatch):
+    async def connect(*, kubeconfig, **_):
+        return replace(theatre.rig.cluster.connect("cli"), namespace="jobs" if kubeconfig else "default")
+
+    monkeypatch.setattr(flags, "connect", connect)
+    theatre.rig.do(theatre.rig.cluster.namespace("jobs"))
+    theatre.lend({})
+    assert theatre.rehearse("lab-1 --workload-kubeconfig other.conf")[0] == 0
+    assert [pod["metadata"]["namespace"] for pod in theatre.created(PODS)] == ["jobs"] * 3
+    assert theatre.rig.do(theatre.client.list(PODS, "jobs")) == []
+
+
+def test_no_pod_is_put_on_another_clusters_node_of_the_same_name(theatre):
+    class OtherNodes:
+        async def apply(self, request, handler):
+            response = await theatre.recorder.apply(request, handler)
+            if request.header("user-agent") != "cli":
+                return response
+            return replace(response, body=response.body.replace(b"simulated:///", b"elsewhere:///"))
+
+    theatre.lend({})
+    theatre.rig.cluster.faults.clear()
+    theatre.rig.cluster.faults.add(Rule(OtherNodes(), verb="list", resource="nodes"), Rule(theatre.recorder))
+    code, outcomes = theatre.rehearse("lab-1")
+    assert (code, outcomes["lab-1"]["reason"], len(theatre.created(PODS))) == (1, "OtherCluster", 1)
+
+
 def test_the_text_has_a_line_for_each_server(theatre):
     theatre.lend({}, {}, {})
     theatre.lab.set_fault(2, "off")
@@ -211,7 +241,6 @@ def test_forty_servers_take_less_than_twice_the_time_of_one(theatre):
         code, outcomes = theatre.rehearse(name)
         assert (code, len(outcomes), json.loads(theatre.result.stdout)["warnings"]) == (0, servers, [])
         times.append(theatre.seconds)
-    print(times)
     assert times[2] - times[1] < 2 * (times[1] - times[0])
 
 
