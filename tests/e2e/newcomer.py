@@ -186,6 +186,9 @@ class Newcomer:
 def newcomer(home, hosts=1):
     """They have a checkout and their namespace, and have not connected the cluster yet."""
     with HostCluster(hosts, connected=False) as cluster, managers(cluster):
+        # For `doctor`, a Deployment without replicas serves nothing. Its Pod must not start beside the process.
+        unscheduled = {"spec": {"replicas": 1, "template": {"spec": {"schedulerName": "none"}}}}
+        cluster.plane.api.patch("apps/v1", "Deployment", FLEET_ACCOUNT, SYSTEM_NAMESPACE, unscheduled)
         (home / "manifests").symlink_to(MANIFESTS)
         user = Newcomer(cluster, home)
         user.create_namespace()
@@ -206,7 +209,4 @@ def managers(cluster):
         ManagerProcess(cluster.plane, *flags, account=FLEET_ACCOUNT, environment={"POD_NAMESPACE": SYSTEM_NAMESPACE}),
         logs_kept(cluster, manager),
     ):
-        # For `doctor`, a Deployment without replicas serves nothing. Its Pod must not start beside the process.
-        unscheduled = {"spec": {"replicas": 1, "template": {"spec": {"schedulerName": "none"}}}}
-        cluster.plane.api.patch("apps/v1", "Deployment", FLEET_ACCOUNT, SYSTEM_NAMESPACE, unscheduled)
         yield
