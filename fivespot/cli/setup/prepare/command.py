@@ -18,12 +18,12 @@ from fivespot.cli.shared.cluster.flags import ClusterFlags
 from fivespot.cli.shared.cluster.session import Session
 from fivespot.cli.shared.console import echo_json, warn
 from fivespot.cli.shared.documents import read_objects
-from fivespot.cli.shared.set_members import check_fields, members_of
+from fivespot.cli.shared.set_members import members_of
 from fivespot.lending.status import text_at
 from fivespot.runtime import ConfigError, FivespotError, Key
 
 from .cluster_keys import KEY_FILE, choose_keys, former_key, read_stored, secret_manifest
-from .hosts import Host, choose, listed_hosts
+from .hosts import Host, choose, listed_hosts, usual_port
 from .plan import plan
 from .playbook import find_ansible, run_playbook
 from .settings import FILE as SETTINGS_FILE
@@ -90,12 +90,10 @@ def _refuse_together(flag: str, given: bool, **others: object) -> None:
 
 def _read_hosts(file: str, only: Sequence[str], *, undo: bool) -> list[Host]:
     sets = [body for body in read_objects([file], warn) if body["kind"] == names.SET_KIND]
-    for body in sets:
-        check_fields(body)
-    hosts = choose(listed_hosts([member for body in sets for member in members_of(body)]), only, file, undo=undo)
+    hosts = choose(listed_hosts(members_of(sets)), only, file, undo=undo, port=usual_port(sets))
     for host in hosts:
         if not host.name:
-            warn(f"{host.address} is not in {file}, so the undo concerns whichever server answers at that address")
+            warn(f"{host.endpoint} is not in {file}, so the undo concerns whichever server answers there")
     return hosts
 
 
