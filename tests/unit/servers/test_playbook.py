@@ -189,8 +189,10 @@ def test_hosts_of_one_name_in_two_sets_are_both_prepared(checkout):
 
 def test_the_guide_prepares_all_servers_with_one_command_and_upgrades_one_first(checkout):
     servers = [checkout.list_host() for _ in range(2)]
+    settings = (checkout.home / "preparation.yaml").read_text()
     for page, version in (("forty-servers.md", "v1.34.3"), ("routine-tasks.md", "v1.35.0")):
-        checkout.set_cluster_version(version)
+        # The command would ask the API server, and there is none.
+        (checkout.home / "preparation.yaml").write_text(f"{settings}kubernetes: {version}\n")
         [block] = blocks_run_by(DOCS / "guides" / page, "tests/unit/servers/test_playbook.py")
         command = block.steps[0].script.strip().replace("kubectl fivespot", "kubectl-fivespot")
         # It asks for the password by itself only at a terminal.
