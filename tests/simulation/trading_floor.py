@@ -36,6 +36,8 @@ class Floor:
         self.prometheus = ScriptedPrometheus(cluster.clock)
         self.lendings, self.messages, self.warnings = [], [], set()
         cluster.server.cluster.store.listen(self._changed)
+        if "batch-jobs" in objects:
+            self.answer(0)
 
     def _changed(self, _group, plural, event):
         if plural == "events" and (body := event.new.decode())["type"] == "Warning":
