@@ -85,17 +85,18 @@ def shortest_margin(top: ScheduleId, schedules: Mapping[ScheduleId, MarginTerms]
 
     :param schedules: ``top`` and those that it builds on, as far as they can be read.
     """
+    return min(margins(top, schedules), default=None)
+
+
+def margins(top: ScheduleId, schedules: Mapping[ScheduleId, MarginTerms]) -> Iterator[Margin]:
+    """Yield the margin before each market and freeze that keeps a schedule inactive."""
     reached = _leads(top, schedules)
-
-    def margins() -> Iterator[Margin]:
-        for (schedule, lends), lead in reached.items():
-            terms = schedules[schedule]
-            # A schedule that is wanted with either verdict is meant to lend during some of its sessions.
-            if terms.guards_while is (not lends) and (schedule, not lends) not in reached:
-                time = lead + terms.ahead
-                yield Margin(max(time, terms.at_least) if terms.at_least else time, schedule)
-
-    return min(margins(), default=None)
+    for (schedule, lends), lead in reached.items():
+        terms = schedules[schedule]
+        # A schedule that is wanted with either verdict is meant to lend during some of its sessions.
+        if terms.guards_while is (not lends) and (schedule, not lends) not in reached:
+            time = lead + terms.ahead
+            yield Margin(max(time, terms.at_least) if terms.at_least else time, schedule)
 
 
 def _leads(top: ScheduleId, schedules: Mapping[ScheduleId, MarginTerms]) -> dict[tuple[ScheduleId, bool], timedelta]:

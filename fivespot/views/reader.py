@@ -10,12 +10,13 @@ from typing import Final, NamedTuple, Protocol
 
 from fivespot.api import names
 from fivespot.lending.kinds import OPTIONAL, LendableKind, ScheduleId
+from fivespot.providers.composite.member_kinds import MARKET
 from fivespot.runtime import ApiError, Discovery, ForbiddenError, GroupKind, Key, Object, Resource
 from fivespot.runtime.client.discovery import GroupServed
 from fivespot.runtime.errors import KindNotServedError
 from fivespot.views.concurrency import map_concurrently
 from fivespot.views.leaders import Leaders
-from fivespot.views.opening_margin import shortest_margin
+from fivespot.views.opening_margin import margins
 from fivespot.views.schedule_faults import fault_below
 from fivespot.views.summaries import ScheduleSummary, summarize_schedule
 
@@ -142,8 +143,9 @@ async def with_fault_below(reader: ClusterReader, top: ScheduleSummary, now: dat
         asked.update(wanted)
         level = list(filter(None, await map_concurrently(read, wanted)))
         found |= {each.id: each for each in level}
-    margin = shortest_margin(top.id, {each.id: each.margin_terms for each in (top, *found.values())})
-    return replace(top, fault_below=fault_below(top, found, now), margin=margin)
+    kept = list(margins(top.id, {each.id: each.margin_terms for each in (top, *found.values())}))
+    markets = tuple(found[each.before] for each in kept if each.before.kind == MARKET)
+    return replace(top, fault_below=fault_below(top, found, now), margin=min(kept, default=None), markets=markets)
 
 
 async def sources_of(reader: ClusterReader, kind: str, obj: Object) -> list[ScheduleId]:

@@ -95,8 +95,8 @@ machines:
     NoGuard, NoReservation]
 orphans:
   finds: >-
-    An object has fivespot's label, but its ScheduledMachine is gone.
-  codes: [Orphan]
+    An object has fivespot's label, but its ScheduledMachine is gone. A rehearsal is running, or has left objects.
+  codes: [Orphan, RehearsalLeft, RehearsalUnderWay]
 finalizers:
   finds: >-
     A deletion has waited for `--stuck-after` (30 minutes), or a hold or pause would block

@@ -71,7 +71,8 @@ def rehearse(**options: Unpack[_Options]) -> None:
 
     It takes only RemoteMachines with an address. It skips a server that is lent, reclaimed, held or disabled, has the
     kill switch, is booked or opens within --for, or checks its machine-name in preKubeadmCommands. If such a cause
-    arises meanwhile, the server is handed back at once.
+    arises meanwhile, the server is handed back at once. It also skips a server whose schedule excludes a market that
+    trades within --for.
 
     Ctrl-C hands all servers back and cleans up. It first gives a join that is under way three minutes to end. If the
     command is killed, doctor and the next run find what is left.

@@ -89,5 +89,14 @@ def opens(machine: LendingSummary, schedule: ScheduleSummary | None, end: dateti
     return Cause("OpensSoon", f"{message}; give a shorter time, or rehearse after the next close")
 
 
+def trades(schedule: ScheduleSummary | None, end: datetime) -> Cause | None:
+    """Return a market for which the schedule keeps a server at home, and that may trade before the end."""
+    for market in schedule.markets if schedule is not None else ():
+        if market.active is not False or (market.next is not None and market.next < end):
+            message = f"{market.id.label} may be in session within --for; rehearse outside its trading hours"
+            return Cause("TradingHours", message)
+    return None
+
+
 def _see_why(machine: Key, reason: str, message: str) -> Cause:
     return Cause(reason, message, (Remedy("ExplainMachine", "for the details", f"fivespot why {machine}"),))

@@ -21,12 +21,12 @@ from fivespot.providers.manual.provider import MANUAL_SCHEDULES
 from fivespot.runtime import AlreadyExistsError, ApiError, ConfigError, ForbiddenError, Key, Object, Resource
 from fivespot.runtime.resources import NODES, PODS
 from fivespot.views.concurrency import map_concurrently
-from fivespot.views.reader import find_schedule
+from fivespot.views.reader import find_schedule, with_fault_below
 from fivespot.views.summaries import summarize_machine, summarize_schedule
 from fivespot.views.wording import listed
 
 from .network import OTHER_CLUSTER, permanent_node
-from .obstacles import claimed, in_use, opens, siblings_of, unsuitable
+from .obstacles import claimed, in_use, opens, siblings_of, trades, unsuitable
 from .outcome import Cause, Outcome, Result
 from .twin import Run, handback_start, twin_key, twin_of
 
@@ -107,8 +107,10 @@ async def _obstacle(session: Session, obj: Object, others: Sequence[Object], pla
         return cause
     for lender in lenders:
         found = await find_schedule(session, lender.schedule)
-        schedule = None if found is None else summarize_schedule(lender.schedule.kind, found)
-        if cause := opens(lender, schedule, plan.end):
+        schedule = None
+        if found is not None:
+            schedule = await with_fault_below(session, summarize_schedule(lender.schedule.kind, found), now)
+        if cause := opens(lender, schedule, plan.end) or trades(schedule, plan.end):
             return cause
     return None
 

@@ -5,9 +5,11 @@ import pytest
 from fivespot.api import names
 from fivespot.apiserver import StatusError
 from fivespot.apiserver.verbs.reviews import Reviews
-from fivespot.cli.setup.demo.sample import HOURS, STAND_INS, embedded_spec
+from fivespot.cli.setup.demo.sample import HOURS, MARKET, STAND_INS, embedded_spec
+from fivespot.controllers.scheduledmachineset import SETS
 from fivespot.lending.kinds import SCHEDULED_MACHINES
 from fivespot.providers.manual.provider import MANUAL_SCHEDULES
+from fivespot.providers.registry import shipped_provider, shipped_resource
 from fivespot.runtime.resources import NODES, PODS
 from fivespot.testing.cluster.rights import Rights
 from fivespot.testing.clusterapi import SIMULATED
@@ -46,6 +48,20 @@ def test_a_server_that_somebody_has_claimed_is_skipped(theatre):
         "Reclaimed",
         "Lent",
     ]
+
+
+def test_a_server_is_skipped_while_the_market_trades_that_its_schedule_excludes(theatre):
+    composites = shipped_resource("CompositeSchedule")
+    # Its controller does not run, so only the market's own status can tell.
+    theatre.rig.do(theatre.rig.cluster.install(shipped_provider(composites.kind).definition()))
+    theatre.lend({})
+    theatre.rig.of(MARKET, "xetra").add({"exchange": "XETR"})
+    theatre.rig.of(composites, "closed").add({"not": [{"kind": MARKET.kind, "name": "xetra"}]})
+    reference = {"apiVersion": composites.api_version, "kind": composites.kind, "name": "closed"}
+    theatre.rig.of(SETS, "lab").edit(template={"spec": {"schedule": reference}})
+    theatre.lab.until(1, "12:30")
+    theatre.recorder.requests.clear()
+    assert reasons(theatre, "lab-1") == {"lab-1": "TradingHours"}
 
 
 def test_a_server_is_skipped_from_shortly_before_its_night_until_it_is_back(theatre):
