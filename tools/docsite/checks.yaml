@@ -14,7 +14,7 @@ takeover:
   codes: [FiveSpotRuns, LeaseNotShared, ScheduleMisread, AgentFieldsUsed]
 manager:
   finds: >-
-    Nobody renews the Lease, or the [global pause](../operate/operations.md#limits-and-the-stop) is set.
+    Nobody renews the Lease, or the [global pause](../operate/operations.md#limits-and-the-global-pause) is set.
   codes: [ManagerDown, Stopped, UnknownManager]
 namespaces:
   finds: >-

@@ -149,7 +149,7 @@ Fleet:
 
   - name: fivespot_stopped
     type: gauge
-    meaning: Whether an administrator has [stopped everything](operate/operations.md#limits-and-the-stop).
+    meaning: Whether an administrator has [stopped everything](operate/operations.md#limits-and-the-global-pause).
     panels:
       - {title: Stopped by an administrator, style: problem, unit: bool_yes_no, queries: {stopped: max($metric)}}
     alerts:
