@@ -109,6 +109,7 @@ def counted(month, *servers):
         "partlyUtc": False,
         "hoursReady": ready,
         "replicaHours": ready,
+        "replicaHoursSaved": 0,
         "hoursOffered": hours(sum((night.close - night.opening for night in nights), timedelta())),
         "hoursWithoutManager": hours(month.without_manager * len(servers)),
         "activations": len(nights),

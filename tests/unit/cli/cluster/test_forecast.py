@@ -141,7 +141,7 @@ def leave_to_the_schedule(hour, machine):
 
 SET_CONTROL = {
     "`spec.killSwitch`": lambda hour, machine: machine.edit(killSwitch=True),
-    "the administrator's stop": lambda hour, machine: hour.stop("audit"),
+    "the global pause": lambda hour, machine: hour.stop("audit"),
     "a pause of its Cluster or Machine": lambda hour, machine: machine.pause_cluster(on=True),
     "an emergency reclaim": Hour.emergency,
     "a reclaim": Hour.reclaim,
