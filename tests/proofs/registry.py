@@ -160,7 +160,7 @@ PROOFS = (
     Proof(
         "prepare",
         "The playbook prepares a Debian with Docker and ufw, which then runs a Job. After the undo, its `/etc`, users "
-        "and firewall rules are as before, also if it was prepared by the commands of 0.8.0.",
+        "and firewall rules are as before.",
         prepare,
     ),
     Proof(

@@ -14,6 +14,7 @@ import threading
 from collections.abc import Iterator
 from contextlib import contextmanager
 from datetime import date, timedelta
+from functools import partial
 from pathlib import Path
 from urllib.error import URLError
 from urllib.request import Request, urlopen
@@ -24,6 +25,7 @@ import yaml
 from fivespot.cli.setup.demo import lab
 from fivespot.cli.setup.demo.session import FAREWELL
 from fivespot.providers.registry import SHIPPED
+from harness.wait import eventually
 from support.busy_machine import HANG_SECONDS
 from support.doc_pages import manifests_of
 from support.kind_pages import page_of
@@ -175,10 +177,14 @@ def test_the_set_of_the_tutorial_and_every_kind_of_schedule_work_in_it(tmp_path:
             with urlopen(request, timeout=HANG_SECONDS):
                 pass
         read_until(running, r"ScheduledMachine/gpu-1 +Active \(MachineReady\)")
-        for body in others:
+
+        def is_reported(body: dict) -> bool:
             path = f"{url}/apis/{body['apiVersion']}/namespaces/default/{body['kind'].lower()}s/example"
             with urlopen(path, timeout=HANG_SECONDS) as answer:
-                assert json.load(answer)["status"]["observedGeneration"] == 1
+                return json.load(answer)["status"]["observedGeneration"] == 1
+
+        for body in others:
+            eventually(partial(is_reported, body), HANG_SECONDS, what=f"{body['kind']} has a status")
         running.send_signal(signal.SIGINT)
         running.communicate(timeout=HANG_SECONDS)
     assert running.returncode == 0
