@@ -41,6 +41,12 @@ def unsuitable(machine: Object) -> Cause | None:
     return None
 
 
+def not_made(machine_set: Key) -> Cause:
+    """Return why a host of a set has nothing that could be copied."""
+    why = Remedy("ExplainMachine", "for the cause", f"fivespot why {machine_set.namespace}/sms/{machine_set.name}")
+    return Cause("NotMade", f"the set {machine_set.name} lists it, but has made no ScheduledMachine for it", (why,))
+
+
 def siblings_of(machine: Object, servers: Servers, now: datetime) -> list[Key]:
     """Return the other ScheduledMachines that name its server, or whose reclaims count for it."""
     view = servers.of(binding_of(machine))

@@ -8,15 +8,18 @@ from datetime import datetime, timedelta
 from typing import Final, NamedTuple
 
 from fivespot.api import names
+from fivespot.cli.shared.cluster.kinds import OPTIONAL_KINDS
 from fivespot.cli.shared.cluster.provider_accounts import k0smotron_workers
 from fivespot.cli.shared.cluster.rights import may
 from fivespot.cli.shared.cluster.selection import Selection
 from fivespot.cli.shared.cluster.session import Session
+from fivespot.cli.shared.cluster.targets import read_target
 from fivespot.cli.shared.existing_cluster.workload import cluster_identity
 from fivespot.lending.cluster_api import CLUSTER_KIND
 from fivespot.lending.kinds import SCHEDULED_MACHINES
+from fivespot.lending.problems import Code
 from fivespot.lending.server_view import Servers, binding_of
-from fivespot.lending.status import text_at
+from fivespot.lending.status import items_at, text_at
 from fivespot.providers.manual.provider import MANUAL_SCHEDULES
 from fivespot.runtime import AlreadyExistsError, ApiError, ConfigError, ForbiddenError, Key, Object, Resource
 from fivespot.runtime.resources import NODES, PODS
@@ -26,7 +29,7 @@ from fivespot.views.summaries import summarize_machine, summarize_schedule
 from fivespot.views.wording import listed
 
 from .network import OTHER_CLUSTER, permanent_node
-from .obstacles import claimed, in_use, opens, siblings_of, trades, unsuitable
+from .obstacles import claimed, in_use, not_made, opens, siblings_of, trades, unsuitable
 from .outcome import Cause, Outcome, Result
 from .twin import Run, handback_start, twin_key, twin_of
 
@@ -66,7 +69,7 @@ async def read_plan(session: Session, workload: Session, targets: Sequence[str],
     pod_namespace = namespace if workload is session else workload.namespace
     await _check_rights(session, workload, namespace, pod_namespace)
     now = await session.now()
-    plan = Plan(namespace, pod_namespace, now + duration, [], [])
+    plan = Plan(namespace, pod_namespace, now + duration, [], await _hosts_not_made(session, targets, named))
     machines = {obj.key: obj for obj in await session.machines(namespace)}
     servers = Servers(map(binding_of, machines.values()))
     for obj in named:
@@ -84,7 +87,34 @@ async def read_plan(session: Session, workload: Session, targets: Sequence[str],
     await _check_cluster(session, workload, Key(namespace, cluster))
     await _check_admission(session, originals, plan.end)
     node = permanent_node(await workload.objects(NODES, None), await _lent_nodes(session, namespace))
-    return plan._replace(peer_node=node, warnings=await _too_few_workers(session, len(originals)))
+    warnings = (*_without_verdict(originals), *await _too_few_workers(session, len(originals)))
+    return plan._replace(peer_node=node, warnings=warnings)
+
+
+async def _hosts_not_made(session: Session, targets: Sequence[str], named: Sequence[Object]) -> list[Outcome]:
+    """Skip the hosts that a named set lists and has no ScheduledMachine for, so that the set does not pass."""
+    found = {obj.key for obj in named}
+    skipped: dict[Key, Outcome] = {}
+    for text in targets:
+        target, obj = await read_target(session, text, also=OPTIONAL_KINDS.values())
+        if target.resource.kind != names.SET_KIND:
+            continue
+        for host in items_at(obj.decode(), "spec", "hosts"):
+            if (key := Key(obj.key.namespace, text_at(host, "name"))) not in found:
+                skipped[key] = Outcome(key, Result.SKIPPED, not_made(obj.key))
+    return list(skipped.values())
+
+
+def _without_verdict(originals: Sequence[Object]) -> tuple[str, ...]:
+    """A twin has a schedule of its own, so it passes even if the original would never be lent."""
+    keys = [obj.key for obj in originals if summarize_machine(obj).health.problem(Code.NO_VERDICT)]
+    if not keys:
+        return ()
+    warning = (
+        f"the schedule of {listed([key.name for key in keys])} gives no verdict, so no night begins even after a "
+        f"rehearsal that passes; for the cause, run: fivespot why {keys[0]}"
+    )
+    return (warning,)
 
 
 def _only(what: str, values: Sequence[str]) -> str:

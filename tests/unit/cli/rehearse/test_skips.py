@@ -1,5 +1,7 @@
 """``rehearse`` writes nothing for a server that it must not lend, without consent, or without its rights."""
 
+import json
+
 import pytest
 
 from fivespot.api import names
@@ -89,6 +91,25 @@ def test_a_spec_that_no_twin_could_lend_is_skipped(theatre):
     theatre.copy("lab-3", "checking", on=False, bootstrapSpec=checking)
     expected = {"cloud": "NoAddress", "pooled": "NoAddress", "checking": "MachineNameCheck"}
     assert reasons(theatre, "cloud pooled checking") == expected
+
+
+def test_a_set_does_not_pass_while_a_host_has_no_member(theatre):
+    theatre.lend({})
+    theatre.copy("lab-1", "lab-2", on=False)
+    hosts = theatre.rig.of(SETS, "lab").get()["spec"]["hosts"]
+    theatre.rig.of(SETS, "lab").edit(hosts=[*hosts, {"name": "lab-2", "infrastructure": {"address": "192.0.2.102"}}])
+    theatre.rig.wait(30)
+    code, outcomes = theatre.rehearse("sms/lab")
+    assert (code, outcomes["lab-1"]["result"], outcomes["lab-2"]["reason"]) == (3, "passed", "NotMade")
+    assert "lab-2" in theatre.lab.run(outcomes["lab-2"]["remedies"][0]["command"])
+
+
+def test_a_server_whose_schedule_is_misspelt_passes_with_a_warning(theatre):
+    theatre.lend({})
+    theatre.edit_template(schedule={"name": "nigths"})
+    assert theatre.rehearse("lab-1")[0] == 0
+    [warning] = json.loads(theatre.result.stdout)["warnings"]
+    assert "nigths" in theatre.lab.run(warning.rpartition(": ")[2])
 
 
 def test_a_server_with_two_names_is_rehearsed_once(theatre):
