@@ -52,7 +52,8 @@ def prepare(
     _refuse_together("--undo", undo, key=key, remove_key=remove_key)
     if ansible_options and not ansible_options[0].startswith("-"):
         raise ConfigError(f"{ansible_options[0]} is one argument too many; name one file, and hosts with --only")
-    settings, hosts, named = read_settings(), _read_hosts(file, only, undo=undo), Path(key) if key else None
+    settings, named = read_settings(beside=Path(file)), Path(key) if key else None
+    hosts = _read_hosts(file, only, settings, undo=undo)
     if print_plan:
         _print_plan(hosts, settings, undo=undo)
         return
@@ -88,9 +89,12 @@ def _refuse_together(flag: str, given: bool, **others: object) -> None:
             raise ConfigError(f"{flag} and --{name.replace('_', '-')} exclude each other")
 
 
-def _read_hosts(file: str, only: Sequence[str], *, undo: bool) -> list[Host]:
+def _read_hosts(file: str, only: Sequence[str], settings: Settings, *, undo: bool) -> list[Host]:
     sets = [body for body in read_objects([file], warn) if body["kind"] == names.SET_KIND]
-    hosts = choose(listed_hosts(members_of(sets)), only, file, undo=undo, port=usual_port(sets))
+    everyone = listed_hosts(members_of(sets))
+    hosts = choose(everyone, only, file, undo=undo, port=usual_port(sets))
+    if unknown := sorted(set(settings.keep_suspend) - {host.name for host in everyone}):
+        warn(f"{SETTINGS_FILE}: keep_suspend has {', '.join(unknown)}, but no host of {file} has such a name")
     for host in hosts:
         if not host.name:
             warn(f"{host.endpoint} is not in {file}, so the undo concerns whichever server answers there")
@@ -115,7 +119,13 @@ def _print_secrets(file: str, hosts: Sequence[Host], named: Path | None, cluster
         raise ConfigError(f"no host of {file} names a Secret in infrastructureSpec.spec.sshKeyRef.name")
     with TemporaryDirectory() as folder:
         stored = read_stored(cluster, secrets, Path(folder), replacing=bool(named))
+        had_file = read_key(named or KEY_FILE) is not None
         keys = choose_keys(secrets, stored, named, trial_folder=None)
+        if not had_file and any(map(stored.lacks, secrets)):
+            warn(
+                f"no server accepts this new key yet, so run 'fivespot prepare' for {file} before they are lent; "
+                "if you have prepared them in another folder, that run adds this key"
+            )
         manifests = [secret_manifest(secret, keys[secret], cluster.namespace) for secret in secrets]
     click.echo(yaml.safe_dump_all(manifests, sort_keys=False), nl=False)
 

@@ -99,6 +99,7 @@ def prepare(**options: Unpack[_Options]) -> None:
     fivespot prepare lab.yaml --key new-key
     fivespot prepare lab.yaml --key new-key --print-secret | kubectl apply --server-side --force-conflicts -f -
     fivespot prepare lab.yaml --remove-key lab-key.pub
+    mv new-key lab-key && mv new-key.pub lab-key.pub
 
     Exit codes: 0 each host is done or lent, 1 a host is refused or has failed, 2 the input cannot be used.
     """

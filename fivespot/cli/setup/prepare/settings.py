@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import re
 from ipaddress import ip_network
+from itertools import product
 from pathlib import Path
 from typing import Annotated, Final
 
@@ -58,9 +59,17 @@ class Settings(BaseModel):
     hosts_from: str = ""
 
 
-def read_settings() -> Settings:
-    """Read the file in the current folder, if there is one. Raises :class:`ConfigError`."""
+def read_settings(*, beside: Path) -> Settings:
+    """Read the file in the current folder, if there is one. Raises :class:`ConfigError`.
+
+    :param beside: the list of servers, in whose folder the user may have saved the settings.
+    """
     if not Path(FILE).exists():
+        # Without its settings, a run would give servers the key without the limit of key_from.
+        for folder, name in product((Path(), beside.parent), (FILE, "preparation.yml", f"{FILE}.txt")):
+            if (folder / name).exists():
+                warn(f"{folder / name} is not read, because the settings have to be in {FILE} in the current folder")
+                break
         return Settings()
     try:
         with reading(FILE):

@@ -230,3 +230,35 @@ def test_options_reach_ansible_and_its_failure_is_the_commands(rig):
     with pytest.raises(FivespotError):
         rig.run("prepare lab.yaml -K -u ana -- --forks 3")
     assert Path("arguments").read_text().split()[1:] == ["--ask-become-pass", "--user=ana", "--forks", "3"]
+
+
+@pytest.mark.parametrize("name", ["preparation.yml", "preparation.yaml.txt", "racks/preparation.yaml"])
+def test_settings_that_are_not_read_are_named(rig, name):
+    write_file(Path("racks/lab.yaml"), Path("lab.yaml").read_text())
+    write_file(Path(name), "key_from: 192.0.2.0/24\n")
+    assert name in rig.run("prepare racks/lab.yaml").stderr
+    Path(name).rename("preparation.yaml")
+    assert "warning" not in rig.run("prepare racks/lab.yaml").stderr
+
+
+def test_a_misspelt_host_under_keep_suspend_is_named(rig):
+    Path("preparation.yaml").write_text("keep_suspend: [lab1, lab-2]\n")
+    said = rig.run("prepare lab.yaml --only lab-1").stderr
+    assert ("lab1" in said, "lab-2" in said) == (True, False)
+
+
+def test_a_secret_with_a_key_that_no_server_has_comes_with_a_warning(rig):
+    said = [rig.run("prepare lab.yaml --print-secret").stderr for _ in range(2)]
+    assert ["warning" in each for each in said] == [True, False]
+
+
+def test_the_steps_that_replace_the_key_leave_no_former_one_behind(rig):
+    planned(rig)
+    store(rig)
+    new = new_key("new-key")
+    store(rig, "--key new-key")
+    [rename] = re.findall(r"^ *(mv .*)", rig.run("prepare --help").stdout, re.MULTILINE)
+    subprocess.run(rename, shell=True, check=True)
+    assert "warning" not in rig.run("prepare lab.yaml").stderr
+    rig.of(SECRETS, "lab-ssh").delete()
+    assert new in planned(rig)["lab-1"]["options"]
