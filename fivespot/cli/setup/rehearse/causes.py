@@ -8,6 +8,7 @@ from dataclasses import replace
 from fivespot.api import names
 from fivespot.cli.shared.cluster.session import Session
 from fivespot.lending.kinds import SCHEDULED_MACHINES
+from fivespot.lending.problems import Code
 from fivespot.runtime import Clock, Head, Key
 from fivespot.views.explanation.brief import brief
 from fivespot.views.explanation.explain import Explanation, explain
@@ -29,11 +30,20 @@ async def explain_now(session: Session, clock: Clock, key: Key) -> Explanation:
 
 def cause_of(explanation: Explanation, original: Head, twin: Head) -> Cause:
     """Return what ``why`` says first of a twin, with remedies that still work when the twin is gone."""
-    short = brief(explanation.without_owner())
+    short = brief(_of_this_lending(explanation.without_owner()))
     problem = short.headline_facts.problem
     reason = explanation.reason if problem is None else problem.reason
     remedies = tuple(dict.fromkeys(_outlasting(short.remedies, original, twin)))
     return Cause(reason, short.cause or short.headline_facts.where, remedies)
+
+
+def _of_this_lending(explanation: Explanation) -> Explanation:
+    """Leave out a sibling's unconfirmed hand-back. It would hide why the twin fails, and the outcome adds it anyway."""
+    facts, health = explanation.headline_inputs, explanation.health
+    if facts.state.status.unconfirmed:
+        return explanation
+    own = health._replace(problems=tuple(each for each in health.problems if each.code is not Code.NOT_CONFIRMED))
+    return replace(explanation, health=own, headline_inputs=replace(facts, state=replace(facts.state, health=own)))
 
 
 def _outlasting(remedies: Iterable[Remedy], original: Head, twin: Head) -> Iterator[Remedy]:

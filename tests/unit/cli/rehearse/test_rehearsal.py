@@ -140,6 +140,17 @@ def test_a_hand_back_that_is_not_confirmed_is_told_and_its_remedy_works(theatre,
     assert theatre.rig.run("why lab-1").exit_code == 0
 
 
+@pytest.mark.contract("H4")
+def test_a_server_that_went_off_last_night_gets_the_cause_of_todays_join(theatre):
+    theatre.lend({})
+    theatre.lab.until(2, "06:00")
+    theatre.lab.set_fault(1, "off")
+    theatre.lab.until(2, "09:00")
+    outcome = theatre.rehearse("lab-1")[1]["lab-1"]
+    assert (outcome["reason"], "that it is on" in advice(outcome)) == ("ProvisioningStalled", True), outcome
+    assert outcome["remedies"][-1]["code"] == "ConfirmHandback"
+
+
 def test_a_guard_that_sends_no_receipt_fails_the_hand_back(theatre):
     async def cut_off():
         await theatre.until(lambda: any(b'"enabled":false' in body for body in theatre.patches(SCHEDULED_MACHINES)))
