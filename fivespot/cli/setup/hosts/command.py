@@ -12,6 +12,7 @@ import click
 from fivespot.api import names
 from fivespot.cli.shared.console import attended, echo_json, printable, reading, unusable, warn
 from fivespot.cli.shared.documents import STDIN, objects_of, read_file
+from fivespot.cli.shared.workstation_login import LOGIN_LABEL
 from fivespot.cli.shared.yaml_text import flow_line, read_utf8, write_atomically
 from fivespot.runtime import ConfigError
 from fivespot.views.wording import count
@@ -129,6 +130,8 @@ def _write(
     if gone:
         warn(f"{count(len(gone), 'host')} left the list: {_some(gone)}")
     _advise_undo(path, listed, former.values(), entries)
+    if listed and all(map(_has_login, listed)):
+        _warn_of_plain_servers([entry["name"] for entry in entries if not _has_login(entry)])
     for field in sorted({field for name in kept for field in before[name]}):
         had = [name for name in kept if field in before[name]]
         if lost := [name for name in had if field not in now[name]]:
@@ -136,6 +139,18 @@ def _write(
         moved = [name for name in had if name not in lost and before[name][field] != now[name][field]]
         if moved and field in _IDENTITY:
             warn(f"{field} has changed for {_some(moved)}, which may now mean another server")
+
+
+def _has_login(host: dict[str, Any]) -> bool:
+    return bool(value_at(host, ("labels", LOGIN_LABEL)))
+
+
+def _warn_of_plain_servers(plain: Sequence[str]) -> None:
+    if plain:
+        warn(
+            f"unlike the others, these hosts lack the label {LOGIN_LABEL}, and would not be prepared as workstations: "
+            f'{_some(plain)}; name the column of their owners\' logins, as in --column "Login=labels.{LOGIN_LABEL}"'
+        )
 
 
 def _advise_undo(

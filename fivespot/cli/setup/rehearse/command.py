@@ -57,14 +57,14 @@ def rehearse(
             raise ConfigError(str(error)) from error
 
     async def announce(session: Session, workload: Session) -> tuple[Plan, Zone]:
-        plan = await read_plan(session, workload, names, duration)
+        plan = await read_plan(session, workload, names, await session.now() + duration)
         return plan, await _announce(session, workload, plan)
 
     async def run(session: Session, workload: Session) -> Finished:
-        # The question may have been open for long. A host that a set has gained since was not agreed to.
+        # The question may have been open for long. Neither a later end nor a host that a set has gained was agreed to.
         agreed = [f"{plan.namespace}/sm/{each.key.name}" for each in plan.candidates]
         session.snapshot.prefer_lists(plan.namespace)
-        current = await read_plan(session, workload, agreed, duration)
+        current = await read_plan(session, workload, agreed, plan.end)
         if not current.candidates:
             return Finished(current.skipped, cancelled=False)
         outcomes, cancelled = await run_rehearsal(session, workload, current, image, show)

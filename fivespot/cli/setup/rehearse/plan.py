@@ -58,7 +58,7 @@ class Plan(NamedTuple):
     warnings: tuple[str, ...] = ()
 
 
-async def read_plan(session: Session, workload: Session, targets: Sequence[str], duration: timedelta) -> Plan:
+async def read_plan(session: Session, workload: Session, targets: Sequence[str], end: datetime) -> Plan:
     """Choose the servers.
 
     :param workload: the cluster that they join, which may be ``session``.
@@ -69,7 +69,7 @@ async def read_plan(session: Session, workload: Session, targets: Sequence[str],
     pod_namespace = namespace if workload is session else workload.namespace
     await _check_rights(session, workload, namespace, pod_namespace)
     now = await session.now()
-    plan = Plan(namespace, pod_namespace, now + duration, [], await _hosts_not_made(session, targets, named))
+    plan = Plan(namespace, pod_namespace, end, [], await _hosts_not_made(session, targets, named))
     machines = {obj.key: obj for obj in await session.machines(namespace)}
     servers = Servers(map(binding_of, machines.values()))
     for obj in named:

@@ -194,3 +194,10 @@ def test_a_host_that_shares_fields_by_an_anchor_keeps_them_when_the_other_leaves
 def test_a_login_survives_its_label(imported, login):
     [host] = imported([RACK], f"name,labels.workstation-login\nrack,{login}\n")
     assert login_in_label(host["labels"]["workstation-login"]) == login
+
+
+@pytest.mark.parametrize(("labels", "is_named"), [("{workstation-login: ana}", True), ("{}", False)])
+def test_a_new_host_without_a_login_is_named_among_workstations(manifest, labels, is_named):
+    manifest.write_text(COMMENTED.partition("    # Ask")[0] + f"    - {{name: lab-1, labels: {labels}}}\n")
+    run = CliRunner().invoke(cli, ["hosts", "-", "--into", str(manifest), "--add"], input="name\nlab-2\n")
+    assert (run.exit_code, "lab-2" in run.stderr) == (0, is_named)
