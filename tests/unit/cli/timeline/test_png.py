@@ -82,14 +82,14 @@ def test_too_many_days_are_refused_with_what_to_do() -> None:
         picture(OFFICE, "2027-01-01", "+401d")
 
 
-def test_without_matplotlib_the_error_names_the_extra(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> None:
+def test_without_matplotlib_the_error_says_how_to_install_it(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> None:
     monkeypatch.setitem(sys.modules, "matplotlib", None)
     monkeypatch.delitem(sys.modules, "fivespot.cli.daily.timeline.png")
     monkeypatch.delitem(sys.modules, "fivespot.cli.shared.picture")
     schedule = Path(__file__).parents[4] / "manifests" / "examples" / "new-york-exchange.yaml"
     result = CliRunner().invoke(cli, ["timeline", "-f", str(schedule), "--png", str(tmp_path / "a.png")])
     assert isinstance(result.exception, ConfigError)
-    assert ".[plot]" in str(result.exception)
+    assert "pip install 'matplotlib" in str(result.exception)
 
 
 @pytest.mark.costly
