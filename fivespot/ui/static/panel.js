@@ -4,7 +4,7 @@ import { badge, counted, dot, h, sentence } from "./dom.js";
 import { returnOf, status, verdictWord } from "./model.js";
 import { recorded } from "./past.js";
 import { panelHref } from "./route.js";
-import { forecastOf } from "./segments.js";
+import { forecastOf, inWordsFor } from "./segments.js";
 import { duration, relative } from "./time.js";
 
 const LISTED = 20;
@@ -185,5 +185,6 @@ function schedule(row, view) {
 function changes(row, view) {
   const entry = ({ start, end, look, label }) =>
     dated(start, view, dot(look), " ", label, h("span.muted", ` for ${duration(end - start)}`));
-  return section("History", "ul.dated", recorded(row, view.now).slice(-LISTED).reverse().map(entry));
+  const listed = inWordsFor(row, recorded(row, view.now).slice(-LISTED));
+  return section("History", "ul.dated", listed.reverse().map(entry));
 }

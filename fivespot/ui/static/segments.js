@@ -29,13 +29,13 @@ const POOL_LABELS = new Map([
   ["Grace and drain", "Shrinking"],
 ]);
 
-export function segments(row, now, gaps) {
-  const found = allSegments(row, now, gaps);
+/** Gives the segments of a pool the words for pools. */
+export function inWordsFor(row, found) {
   return row.type === "capacity" ? found.map((each) => ({ ...each, label: POOL_LABELS.get(each.label) ?? each.label })) : found;
 }
 
-function allSegments(row, now, gaps) {
-  const planned = row.type === "schedule" ? scheduleFuture(row, now) : machineFuture(row, now);
+export function segments(row, now, gaps) {
+  const planned = row.type === "schedule" ? scheduleFuture(row, now) : inWordsFor(row, machineFuture(row, now));
   return [
     ...past(row, now),
     ...lateness(row, now),
@@ -45,7 +45,7 @@ function allSegments(row, now, gaps) {
 }
 
 function past(row, now) {
-  const found = recorded(row, now);
+  const found = inWordsFor(row, recorded(row, now));
   const held = found
     .filter(({ end }) => end > row.held_since)
     .map(({ start, end, label }) => segment(Math.max(start, row.held_since), end, "held", `${label}, and held as it is`));
