@@ -377,7 +377,8 @@ def test_no_kind_differs_from_its_manifest_after_a_reconcile(
     api: Api, kubectl: Callable[..., str], namespace: str, options: list[str]
 ) -> None:
     """The examples of each kind's page, whose lists would show a default that the schema fills in."""
-    pages = [(page_of(kind), kind) for kind in ("ScheduledMachine", *SHIPPED)]
+    pages = [(page_of(kind), kind) for kind in SHIPPED]
+    pages.append((DOCS / "guides" / "tutorial.md", "ScheduledMachine"))
     pages.append((DOCS / "schedules" / "overrides.md", SCHEDULE[1]))
     examples = [obj for page, kind in pages for obj in manifests_of(page) if obj["kind"] == kind]
     assert {obj["kind"] for obj in examples} == {kind for _, kind in pages}

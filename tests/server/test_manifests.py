@@ -51,7 +51,7 @@ def test_explain_shows_what_the_fields_mean(kubectl: Callable[..., str]) -> None
             raise AssertionError(str(error)) from None
 
     shown = eventually(lambda: explained("scheduledmachine.spec"), 30, what="the kind is published")
-    assert "The schedule that decides when the machine exists." in shown
+    assert "The schedule that decides when the machine exists" in shown
     assert "gracefulShutdownTimeout\t<string>" in shown
     shown = eventually(lambda: explained("sm.status.spotSchedule.active"), 30, what="its short name is known")
     assert "The last verdict of the schedule" in shown
