@@ -96,7 +96,7 @@ def test_a_damaged_workbook_and_a_missing_library_are_explained(monkeypatch):
         with pytest.raises(ConfigError, match="CSV"):
             read(damaged)
     monkeypatch.setitem(sys.modules, "openpyxl", None)
-    with pytest.raises(ConfigError, match="pip install .openpyxl"):
+    with pytest.raises(ConfigError, match="pip install 'openpyxl"):
         read(whole)
 
 
