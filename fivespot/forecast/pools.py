@@ -4,10 +4,9 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 from datetime import datetime
-from typing import NamedTuple
+from typing import TYPE_CHECKING, NamedTuple
 
 from fivespot.api.names import SizeCause
-from fivespot.api.scheduledcapacity import ScheduledCapacitySpec
 from fivespot.contract import Reference
 from fivespot.forecast.forecast import Forecast
 from fivespot.lending.pool_size import Sizes, WantedSize
@@ -15,6 +14,9 @@ from fivespot.schedule.period import Period
 from fivespot.verdicts.override_spec import read_overrides
 from fivespot.verdicts.overrides import OverrideRecord, OverrideTimeline, apply_overrides
 from fivespot.verdicts.verdict import Verdict
+
+if TYPE_CHECKING:
+    from fivespot.api.scheduledcapacity import ScheduledCapacitySpec
 
 
 class SizeFrom(NamedTuple):

@@ -10,7 +10,6 @@ import click
 
 from fivespot.api import InvalidObject, validate
 from fivespot.api.names import CapacityCondition
-from fivespot.api.scheduledcapacity import ScheduledCapacitySpec
 from fivespot.cli.shared.console import table
 from fivespot.cli.shared.zones import moment
 from fivespot.forecast.forecast import Forecast
@@ -69,6 +68,8 @@ def pool_timelines(
         name, namespace = text_at(body, "metadata", "name"), text_at(body, "metadata", "namespace")
         if find([schedule], *CAPACITIES.schedule_of(namespace, body)) is None:
             continue
+        from fivespot.api.scheduledcapacity import ScheduledCapacitySpec  # noqa: PLC0415 - it slows the start
+
         try:
             spec = validate(ScheduledCapacitySpec, body.get("spec"))
         except InvalidObject as error:
