@@ -97,6 +97,7 @@ class ServerUsers:
         self._children = children
         self._enqueue = enqueue
         self._pending_creations: dict[Key, Server] = {}
+        self._creating_at: dict[tuple[str, str], set[Key]] = {}
         self._crowded: set[tuple[str, str]] = set()
         scheduled_machines.add_index(_INDEX, _by_spec)
         scheduled_machines.subscribe(self._scheduled_machine_changed)
@@ -189,8 +190,14 @@ class ServerUsers:
         The caches show a creation only when it is answered, which is too late for a sibling that creates at once.
         """
         before = self._pending_creations.pop(key, None)
+        if before is not None:
+            creating = self._creating_at[key.namespace, before.endpoint]
+            creating.remove(key)
+            if not creating:
+                del self._creating_at[key.namespace, before.endpoint]
         if server is not None:
             self._pending_creations[key] = server
+            self._creating_at.setdefault((key.namespace, server.endpoint), set()).add(key)
         if before is not None and before != server:
             self._enqueue_siblings(key, (before,))
 
@@ -325,7 +332,8 @@ class ServerUsers:
 
     def _users_of_address(self, key: Key, server: Server) -> set[Key]:
         """Return the siblings at an address that have objects or are creating them, without visiting the idle ones."""
-        found = self._keys_with_children_on(key, server) | (self._pending_creations.keys() - {key})
+        creating = self._creating_at.get((key.namespace, server.endpoint), set())
+        found = self._keys_with_children_on(key, server) | (creating - {key})
         # Only the spec tells the server of an object without the annotation.
         if any(informer.count_by_index(_INDEX, _UNMARKED + key.namespace) for _, informer in self._informers()):
             found |= _search(self._scheduled_machines, key, server)

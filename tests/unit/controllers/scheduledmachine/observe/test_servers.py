@@ -120,6 +120,16 @@ def test_a_creation_occupies_the_server_before_any_cache_shows_it(then):
     assert (space.siblings(), space.woken) == (NO_SIBLINGS, {(ME, 0)})
 
 
+@pytest.mark.parametrize(
+    ("creator", "endpoint", "counts"),
+    [(OTHER, "a:22", True), (OTHER, "b:22", False), (Key("far", "other"), "a:22", False)],
+)
+def test_a_creation_under_another_id_counts_only_at_this_address_and_in_this_namespace(creator, endpoint, counts):
+    space = Namespace()
+    space.users.claim(creator, Server("theirs", endpoint))
+    assert space.users.siblings(ME, Server("ours", "a:22"), None, NOW, owns_address=True).has_machine == counts
+
+
 REPORTED = entries(("Scheduled", "False", "KillSwitchActivated"))
 
 
