@@ -29,6 +29,7 @@ DISTURBANCES = {
     8100090: "a reclaim calls a join off",
     8100102: "a composite goes on with the old verdict of a market",
     8200067: "somebody deletes the Machine of a server that works",
+    9400065: "a further reclaim comes while the deletion keeps failing",
     8500187: "a disabled host leaves its set while a provider has stopped",
 }
 
