@@ -51,12 +51,12 @@ quick *ARGS:
     done
     exec {{ just }} _beside-lint pytest -q {{ pure }} {{ sweeps }} "$@"
 
-# Lint and the fast tests, which need no build and no root, in 7 minutes; arguments go to pytest
+# Lint and the fast tests, which need no build and no root, in up to 10 minutes; arguments go to pytest
 test *ARGS:
     @{{ just }} _beside-lint {{ just }} _tests "$@"
     @PYTHONPATH="$PYTHONPATH:tests" python -m support.contract_page
 
-# The costly tests, and those on a real control plane, Cluster API and node: about 40 minutes once built; arguments go to pytest
+# The costly tests, and those on a real control plane, Cluster API and node: about 55 minutes once built; arguments go to pytest
 test-real *ARGS: build-controlplane
     @python -m compileall -qq -j 0 fivespot tools
     @pytest --server real -m "(server or programs or costly) and not alone" -n {{ server_jobs }} {{ by_file }} "$@"
