@@ -30,6 +30,8 @@ DISTURBANCES = {
     8100102: "a composite goes on with the old verdict of a market",
     8200067: "somebody deletes the Machine of a server that works",
     9400065: "a further reclaim comes while the deletion keeps failing",
+    9500066: "somebody deletes a held Machine",
+    9500090: "a host is disabled during its join",
     8500187: "a disabled host leaves its set while a provider has stopped",
 }
 

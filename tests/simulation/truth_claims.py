@@ -254,7 +254,8 @@ def _blames_cluster_api(judge, _):
 def _blames_server(judge, _):
     # A provider retries a join only after a while, and those of Cluster API go down with it.
     is_in_doubt = judge.outage_still_counts() and judge.outage.what != MANAGER_DOWN
-    return None if is_in_doubt or judge.join_was_called_off() else f"{HEDGE} there is no fault of {OF_SERVER}"
+    is_in_doubt = is_in_doubt or judge.join_was_called_off() or judge.receipt_cannot_come()
+    return None if is_in_doubt else f"{HEDGE} there is no fault of {OF_SERVER}"
 
 
 def _blames_duplicate(judge, _):

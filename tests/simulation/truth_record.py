@@ -198,9 +198,17 @@ class Judge:
         last_live = next((seen for seen in reversed(with_machine) if "Machine" in seen), {"joins"})
         return bool(with_machine) and "joins" in last_live
 
+    def receipt_cannot_come(self):
+        """Whether a join was called off, or somebody deleted a held Machine, to which the manager adds no hook."""
+        deletions = (act for act in self.story.acts if act.what == DELETION and act.at <= self.asked)
+        was_held = any(self._concerns_host(act) and self.story.has("hold", time=act.at) for act in deletions)
+        return was_held or (self.join_was_called_off() and self.now("gone") is None)
+
     def is_troubled(self):
         """Whether anything stands between the host and what is wanted of it, or has left its mark on it."""
         if self.outage_still_counts() or (self.host != BYSTANDER and self.story.has("duplicate", time=self.asked)):
+            return True
+        if self.receipt_cannot_come():
             return True
         own = [act for act in self.story.acts if self._concerns_host(act) and act.at <= self.asked]
         if any(act.what in ("hold", "short reclaim") and self.asked < act.end + EARLY for act in own):
