@@ -41,8 +41,6 @@ spec:
               kubeletExtraArgs:
                 # Swap can stay on. With cgroup v2, Pods do not use it.
                 - {name: fail-swap-on, value: "false"}
-                # This many process ids are kept for the system and the owner. The join reserves their memory.
-                - {name: system-reserved, value: pid=4096}
       infrastructureSpec:
         apiVersion: infrastructure.cluster.x-k8s.io/v1beta2
         kind: RemoteMachine

@@ -47,7 +47,6 @@ spec:
     kind: K0sWorkerConfig
     spec:
       version: v1.34.4+k0s.0
-      args: ["--kubelet-extra-args=--system-reserved=pid=4096"]  # process ids for the owner
   infrastructureSpec:
     apiVersion: infrastructure.cluster.x-k8s.io/v1beta2
     kind: RemoteMachine

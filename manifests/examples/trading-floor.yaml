@@ -58,7 +58,6 @@ spec:
               criSocket: unix:///run/containerd/containerd.sock
               kubeletExtraArgs:
                 - {name: fail-swap-on, value: "false"}
-                - {name: system-reserved, value: pid=4096}  # process ids for the owner
       infrastructureSpec:
         apiVersion: infrastructure.cluster.x-k8s.io/v1beta2
         kind: RemoteMachine

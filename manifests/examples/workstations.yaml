@@ -41,8 +41,6 @@ spec:
               kubeletExtraArgs:
                 # Swap can stay on. With cgroup v2, Pods do not use it.
                 - {name: fail-swap-on, value: "false"}
-                # This many process ids are kept for the system and the owner. The join reserves their memory.
-                - {name: system-reserved, value: pid=4096}
                 # By default, the kubelet takes no Pods once a disk is 85% full. This flag replaces all its defaults.
                 # EDIT both 20Gi: the disk space that an owner must still have free in the morning, plus a few GiB.
                 - name: eviction-hard

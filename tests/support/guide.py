@@ -1,6 +1,6 @@
 """The pages of the guide, its one ``lab.yaml``, and the changes that pages make to a file of another page.
 
-A change is a block of ``text`` whose first line says where it goes, as in ``# lab.yaml, below system-reserved``.
+A change is a block of ``text`` whose first line says where it goes, as in ``# lab.yaml, below sshKeyRef``.
 """
 
 import re

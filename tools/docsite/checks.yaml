@@ -85,14 +85,14 @@ machines:
     [missed its start](../guides/handback.md#a-missed-start), is not launchable, is ignored or is
     [blocked](why.md#what-blocks-a-machine); a machine is due back while its schedule gives no verdict; a machine needs longer to go than
     [the margin](../schedules/combining.md#a-market-under-not) before a market or a freeze; a hold or reclaim has no end; one server is named twice;
-    or a pool could not grow again, because of its version or an unknown node size. Notes, which
-    fail no check, suggest the guard and [a reservation for the owner](#the-owners-reservation).
+    or a pool could not grow again, because of its version or an unknown node size. A note, which
+    fails no check, suggests the guard.
   codes: [FleetObjectIgnored, FleetObjectInTrouble, PoolVersionSkew, PoolCannotGrow,
     MemberRefused, MemberNameTaken, ServerLentTwice, MachineFailed,
     MachineStuck, HandbackLate, HandbackDue, MachineIgnored, NotLaunchable, WorkloadAccessFailed, MemberEdited, MemberKept,
     WaitingForServer, ServerTakenBack, SetMissing, MachinePending, NotConfirmed, Blocked, HandbackAtRisk, StartMissed,
     HeldForever, ReclaimedForever, ServerShared, AddressShared, SameInfrastructure, MarginTooShort,
-    NoGuard, NoReservation]
+    NoGuard]
 orphans:
   finds: >-
     An object has fivespot's label, but its ScheduledMachine is gone. A rehearsal is running, or has left objects.

@@ -35,7 +35,6 @@ from .guard import suggest_guard
 from .hosts import check_servers
 from .implied import check_implied
 from .pools import check_pool
-from .reservation import note_missing_reservations
 from .sets import check_members, check_set
 
 _LISTED: Final = 3
@@ -169,13 +168,12 @@ async def check_machines(scope: Scope, result: CheckResult) -> None:
                 advice = "It stays down whatever its schedule says. If the reclaim was forgotten:"
                 result.warning("ReclaimedForever", reclaimed[-1], advice, f"fivespot reclaim {key} --end --force")
     others, refusals = await optional_lendings(scope.session, scope.namespace)
-    sets = {obj.key: obj for kind, obj in others if kind.children is Children.MEMBERS}
+    sets = {obj.key for kind, obj in others if kind.children is Children.MEMBERS}
     if not refusals:
-        check_members(machines, set(sets), result)
+        check_members(machines, sets, result)
     await _check_sets_and_capacities(scope, lendings, others, result)
     check_servers(machines, result)
     suggest_guard(machines, result)
-    note_missing_reservations(machines, sets, result)
     result.findings.sort(key=lambda finding: finding.rank)
     if len(reclaimed) > _LISTED:
         reclaimed[_LISTED:] = [f"{len(reclaimed) - _LISTED} more reclaimed"]

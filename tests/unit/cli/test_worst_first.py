@@ -86,8 +86,7 @@ def test_of_forty_desks_the_one_that_may_run_jobs_comes_before_thirty_that_are_o
             assert not re.search(r"\blate\b", text), name
         del views["tree"]
         for name, text in views.items():
-            prose = [line for line in text.splitlines() if "system-reserved=" not in line]
-            assert max(map(len, prose)) <= COLUMNS, name
+            assert max(map(len, text.splitlines())) <= COLUMNS, name
             assert len(
                 re.findall("off or unreachable|has been unreachable|was last heard from", in_one_line(text))
             ) in (1, 2), name

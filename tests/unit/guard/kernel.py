@@ -56,6 +56,8 @@ class Kernel:
         self._show(
             "proc/meminfo", f"MemTotal:       {MEMORY // 1024} kB\nMemAvailable: {(MEMORY - IN_USE) // 1024} kB\n"
         )
+        self._show("proc/sys/kernel/pid_max", "4194304\n")
+        self._show("proc/sys/kernel/threads-max", "255123\n")
         self._show("proc/net/tcp6", "")
         self._show_network("self", HOST_NETWORK)
         self.boot()

@@ -36,7 +36,6 @@ from .sample import (
     remote_machine,
 )
 
-_RESERVATION: Final = "--kubelet-extra-args=--system-reserved=pid=4096"
 _SET: Final = "lab"
 _SCHEDULE: Final = "lab-nights"
 _SERVERS: Final = tuple(f"lab-{number}" for number in range(1, 41))
@@ -106,7 +105,7 @@ def _set(servers: tuple[str, ...]) -> tuple[Resource, Json]:
         "gracefulShutdownTimeout": "2m",
         "nodeDrainTimeout": "10m",
         "handback": {"deadline": "0s", "enforceOnHost": True},
-        "bootstrapSpec": embedded_spec(STAND_INS.bootstrap, {"version": "v1.34.4+k0s.0", "args": [_RESERVATION]}),
+        "bootstrapSpec": embedded_spec(STAND_INS.bootstrap, {"version": "v1.34.4+k0s.0"}),
         "infrastructureSpec": remote_machine({"deleteAfterSeconds": 60}),
     }
     return manifest(SETS, _SET, {"template": {"spec": spec}, "hosts": [_host(name) for name in servers]})

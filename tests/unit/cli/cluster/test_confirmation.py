@@ -159,7 +159,7 @@ def test_an_ordinary_night_raises_nothing_and_only_a_receipt_is_called_a_confirm
     assert lab.standing()["title"] == "Yours"
     for said in (lab.standing()["note"], rig.run("why desk").stdout, rig.run("tree desk").stdout):
         assert ("confirmed" in said) is guarded
-    assert [note["code"] for note in lab.doctor().get("notes", ())] == ["NoReservation" if guarded else "NoGuard"]
+    assert [note["code"] for note in lab.doctor().get("notes", ())] == ([] if guarded else ["NoGuard"])
     assert rig.run(f"doctor -n {rig.namespace} --check machines --strict").exit_code == 0
     assert "no hand-back to confirm" in rig.refusal("confirm desk")
 

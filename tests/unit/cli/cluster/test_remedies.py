@@ -485,19 +485,3 @@ def test_a_namespace_whose_deletion_took_the_ssh_key_first_is_let_go(rig, reader
     assert reader.shell(command)[0] == 0
     rig.wait(120)
     assert rig.api.find("v1", "Namespace", rig.namespace) is None
-
-
-def test_a_reservation_for_the_owner_is_added_to_a_machine_and_to_a_set(rig, reader):
-    rig.of(SWITCHES, "closed").add({"enabled": False})
-    worker = {"apiVersion": "bootstrap.cluster.x-k8s.io/v1beta2", "kind": "K0sWorkerConfig", "spec": {"args": ["-v"]}}
-    guard = {"deadline": "0s", "onScheduleFailure": "HandBack", "enforceOnHost": True}
-    rig.named("desk").create("closed", bootstrapSpec=worker, handback=guard)
-    rig.wait(5)
-    members = [{"name": "bench"}, {"name": "rack", "bootstrap": {"args": []}}]
-    rig.of(sets.SETS, "lab").add({"template": {"spec": rig.named("desk").get()["spec"]}, "hosts": members})
-    rig.wait(30)
-    commands = reader.doctor("machines", "NoReservation")
-    assert len(commands) == 2
-    for command in commands:
-        reader.follow(command, "desk", "lab", "bench", "rack")
-    assert reader.doctor("machines", "NoReservation") == []

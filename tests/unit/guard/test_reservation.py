@@ -1,4 +1,4 @@
-"""The memory that a join reserves for the owner."""
+"""The memory and the process ids that a join reserves for the owner."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ from .server import K0S, KUBEADM, KUBELET_CONFIG, OPENRC, Server
 
 pytestmark = [pytest.mark.contract("B19.14"), pytest.mark.costly]
 
-OURS = f"{(IN_USE + GIB) // 2**20}Mi"
+OURS = {"memory": f"{(IN_USE + GIB) // 2**20}Mi", "pid": "4096"}
 
 
 def join(server: Server, *, flags: str = "", config: str = "", guarded: bool = False) -> dict[str, str]:
@@ -27,37 +27,47 @@ def join(server: Server, *, flags: str = "", config: str = "", guarded: bool = F
 
 
 @pytest.mark.parametrize("server", [KUBEADM, K0S, OPENRC], indirect=True, ids=["kubeadm", "k0s", "OpenRC"])
-@pytest.mark.parametrize(("flags", "kept"), [("--v=2", {}), ("--v=2 --system-reserved=pid=4096", {"pid": "4096"})])
-def test_it_is_what_is_in_use_and_one_gibibyte(server: Server, flags: str, kept: dict[str, str]) -> None:
-    assert join(server, flags=flags) == {"memory": OURS, **kept}
+@pytest.mark.parametrize(("flags", "kept"), [("--v=2", {}), ("--v=2 --system-reserved=cpu=2", {"cpu": "2"})])
+def test_it_is_the_memory_in_use_plus_one_gibibyte_and_4096_process_ids(
+    server: Server, flags: str, kept: dict[str, str]
+) -> None:
+    assert join(server, flags=flags) == OURS | kept
 
 
 @pytest.mark.parametrize("server", [KUBEADM, K0S], indirect=True, ids=["kubeadm", "k0s"])
 def test_the_guard_does_not_take_the_restart_of_the_kubelet_for_the_end(server: Server) -> None:
-    assert join(server, guarded=True) == {"memory": OURS}
+    assert join(server, guarded=True) == OURS
     server.wait(20)
     assert server.command("status").code == 1
     assert server.clean_up().code == 0
     assert not server.processes
 
 
-def test_it_is_at_most_half_of_all_memory(server: Server) -> None:
+@pytest.mark.parametrize("limit", ["pid_max", "threads-max"])
+def test_it_is_at_most_half_of_all(server: Server, limit: str) -> None:
     server.write("proc/meminfo", f"MemTotal: {MEMORY // 1024} kB\nMemAvailable: {GIB // 1024} kB\n")
-    assert join(server) == {"memory": f"{MEMORY // 2 // 2**20}Mi"}
+    server.write(f"proc/sys/kernel/{limit}", "7001\n")
+    assert join(server) == {"memory": f"{MEMORY // 2 // 2**20}Mi", "pid": "3500"}
 
 
 @pytest.mark.parametrize(
     ("flags", "config", "reserved"),
     [
-        ("--system-reserved=memory=100Mi", "", {"memory": "100Mi"}),
-        ("--kube-reserved=memory=1Gi", "", {}),
-        ("", "systemReserved:\n  memory: 8Gi\n", {}),
-        ("", 'kubeReserved:\n  cpu: "1"\n  memory: "1Gi"\n', {}),
+        ("--system-reserved=memory=100Mi", "", OURS | {"memory": "100Mi"}),
+        ("--system-reserved=pid=0", "", OURS | {"pid": "0"}),
+        ("--kube-reserved=memory=1Gi", "", {"pid": "4096"}),
+        ("--kube-reserved=memory=1Gi,pid=100", "", {}),
+        ("", "systemReserved:\n  memory: 8Gi\n  pid: '100'\n", {}),
+        ("", 'kubeReserved:\n  cpu: "1"\n  memory: "1Gi"\n', {"pid": "4096"}),
+        ("", 'kubeReserved:\n  pid: "100"\n', {"memory": OURS["memory"]}),
         ("", "systemReserved: {memory: 8Gi}\n", {}),
-        ("--reserved-memory=0:memory=1Gi", "", {}),
+        ("--reserved-memory=0:memory=1Gi", "", {"pid": "4096"}),
         # The flag replaces the whole map of the file.
-        ("", 'systemReserved:\n  cpu: "2"\nevictionHard:\n  memory.available: 1Gi\n', {"cpu": "2", "memory": OURS}),
-        ("--system-reserved=pid=4096", "systemReserved:\n  memory: 8Gi\n", {"pid": "4096", "memory": "8Gi"}),
+        ("", "systemReserved:\n  memory: 8Gi\n", OURS | {"memory": "8Gi"}),
+        ("", 'systemReserved:\n  cpu: "2"\nevictionHard:\n  memory.available: 1Gi\n', OURS | {"cpu": "2"}),
+        ("", "reservedMemory:\n- numaNode: 0\nsystemReserved:\n  memory: 8Gi\n", OURS | {"memory": "8Gi"}),
+        ("--system-reserved=pid=100", "systemReserved:\n  memory: 8Gi\n", {"pid": "100", "memory": "8Gi"}),
+        ("--system-reserved=memory=1Gi", "systemReserved:\n  pid: '100'\n", {"pid": "100", "memory": "1Gi"}),
     ],
 )
 def test_no_reservation_is_changed_or_dropped(server: Server, flags: str, config: str, reserved: dict) -> None:

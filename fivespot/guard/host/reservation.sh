@@ -1,4 +1,5 @@
-# The memory that is reserved for the owner. Without it, a job can take all, and the kernel kills the owner's programs.
+# The memory and the process ids that are reserved for the owner. Without that, a job can take all of them. The kernel
+# then kills the owner's programs, or starts none.
 #
 # Only the running kubelet shows what the cluster's kubelet-config or a k0s profile reserves, so this follows the join.
 # No Job runs yet: the Node keeps Cluster API's taint until the provider has run all commands.
@@ -6,11 +7,11 @@
 # Seconds for a kubelet to start.
 KUBELET_WAIT=90
 
-reserve_memory() {
+reserve_for_owner() {
     load_lending && await_kubelet || return 0
     missing=$(print_missing_reservation) && [ -n "$missing" ] || return 0
     if ! add_to_system_reserved "$missing"; then
-        log "no memory is reserved for the owner, because $FLAGS_FILE has an unknown form; set system-reserved"
+        log "nothing is reserved for the owner, because $FLAGS_FILE has an unknown form; set system-reserved"
         return 0
     fi
     log "reserving $missing for the system and the owner"
@@ -45,31 +46,43 @@ print_missing_reservation() {
     config=$(print_flag config)
     folder=$(print_flag config-dir)
     {
-        [ -z "$config" ] || cat "$ROOT$config" || echo "reservedMemory: unread"
+        [ -z "$config" ] || cat "$ROOT$config" || echo "systemReserved: {unread}"
         [ -z "$folder" ] || find "$ROOT$folder" -name '*.conf' -exec awk 1 {} +
     } | awk -v system_flag="$(print_flag system-reserved)" -v kube_flag="$(print_flag kube-reserved)" \
-        -v numa_flag="$(print_flag reserved-memory)" '
-        function has(list, name) { return index("," list, "," name "=") }
+        -v has_numa="$(print_flag reserved-memory)" '
+        # Return the last entry NAME=VALUE of a list, or nothing.
+        function entry(list, name) {
+            list = "," list
+            if (!sub(".*," name "=", "", list)) return ""
+            sub(/,.*/, "", list)
+            return name "=" list
+        }
+        function add(pair) { missing = missing "," pair }
+        function reserve(name, amount) {
+            if (entry(in_force, name)) return
+            if (entry(in_file, name)) add(entry(in_file, name))
+            else if (!entry(kube_flag != "" ? kube_flag : entries["kubeReserved:"], name)) add(name "=" amount)
+        }
+        function at_most_half(wanted, all) { return int(wanted < all / 2 ? wanted : all / 2) }
+
+        # The kubelet takes the lower limit for the capacity.
+        FILENAME ~ /(pid_max|threads-max)$/ && (!all_pids || $1 < all_pids) { all_pids = $1 }
         $1 == "MemTotal:" { total = $2 }
         $1 == "MemAvailable:" { available = $2 }
         /^[^ #]/ { section = $1 }
-        # The amounts for NUMA nodes have to add up to the others. A map in one line is not read, and may have memory.
-        /reservedMemory|(system|kube)Reserved"?: *[{] *($|[^ }])/ { keep = 1 }
+        /reservedMemory/ { has_numa = 1 }
+        # A map in one line is not read, so its entries could not be repeated.
+        /(system|kube)Reserved"?: *[{] *($|[^ }])/ { unread = 1 }
         /^ +["a-z]/ { gsub(/[":\047]/, ""); entries[section] = entries[section] $1 "=" $2 "," }
         END {
+            if (unread) exit
             in_file = entries["systemReserved:"]
-            if (keep || numa_flag != "" || has(system_flag != "" ? system_flag : in_file, "memory")) exit
-            if (!has(in_file, "memory")) {
-                if (has(kube_flag != "" ? kube_flag : entries["kubeReserved:"], "memory")) exit
-                wanted = total - available + 1024 * 1024
-                in_file = in_file "memory=" int((wanted < total / 2 ? wanted : total / 2) / 1024) "Mi"
-            }
-            count = split(in_file, pairs, ",")
-            for (i = 1; i <= count; i++) {
-                if (split(pairs[i], pair, "=") == 2 && !has(system_flag, pair[1])) missing = missing "," pairs[i]
-            }
-            print substr(missing, 2)
-        }' - "$ROOT/proc/meminfo"
+            in_force = system_flag != "" ? system_flag : in_file
+            # The amounts for NUMA nodes have to add up to the others.
+            if (!has_numa) reserve("memory", int(at_most_half(total - available + 1024 * 1024, total) / 1024) "Mi")
+            reserve("pid", at_most_half(4096, all_pids))
+            if (missing != "") print (system_flag == "" ? in_file : "") substr(missing, 2)
+        }' - "$ROOT/proc/meminfo" "$ROOT/proc/sys/kernel/pid_max" "$ROOT/proc/sys/kernel/threads-max"
 }
 
 # k0s passes on only the last of two such flags, so one that exists is extended.
