@@ -47,15 +47,19 @@ class Target(NamedTuple):
 
     :param cluster: ``namespace/name/uid`` of the Cluster. Without the uid, two clusters named ``prod`` would be one.
     :param host_id: ``spec.hostID``, or "".
+    :param name: of the ScheduledMachine.
+    :param endpoint: the server's address and port, or "" if the provider chooses the server.
     """
 
     cluster: str
     host_id: str = ""
+    name: str = ""
+    endpoint: str = ""
 
     @property
     def settings(self) -> dict[str, str]:
         """The script's settings that say this."""
-        return {"cluster": self.cluster, "host": self.host_id}
+        return {"cluster": self.cluster, "host": self.host_id, "name": self.name, "endpoint": self.endpoint}
 
 
 def clean_up_command(target: Target) -> str:

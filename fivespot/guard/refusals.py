@@ -56,8 +56,8 @@ REFUSALS: Final = {
     188: Refusal("the kubelet has got no credentials", "read the journal of kubelet or k0sworker on the server"),
     189: Refusal("the guard cannot read its Node", "let the server reach the API server without an HTTP proxy"),
     190: Refusal(
-        "the server at this address was prepared with another hostID",
-        f"correct the address or the hostID, or prepare the server again if its hostID has changed; {_OWN_LIST}",
+        "the server at this address was prepared with another hostID, or with another name and address",
+        f"correct the address or the hostID, or prepare the server again if they are right; {_OWN_LIST}",
     ),
     191: Refusal(
         "the server is lent to another cluster",

@@ -3,6 +3,7 @@
 # The user comes last, so that the cluster cannot log in to a server that is half prepared.
 prepare() {
     record_host_id
+    record_name_and_endpoint
     record_cluster_folders
     record_forwarding
     # A join enables the kubelet.

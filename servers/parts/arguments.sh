@@ -14,6 +14,7 @@ Run it as root on a server that is to be lent to a kubeadm cluster.
   --name NAME           the host name that this server must have
   --any-name            undo the preparation whatever the host name is, in place of --name
   --host-id TEXT        its hostID in the list; it then refuses a join that is meant for another hostID
+  --endpoint HOST:PORT  its address in the list; without a hostID, it refuses a join for another name and address
   --key TEXT            the public SSH key with which the cluster logs in; required for check and apply
   --key-from CIDR       a network from which that key may log in, which shuts out all others; repeatable
   --remove-key TEXT     a former public key of the cluster, which may no longer log in
@@ -55,7 +56,7 @@ public_key() {
 }
 
 read_arguments() {
-    name='' host_id='' key='' version='' repository='' repository_key='' networks='' pod_range='' owner=''
+    name='' host_id='' endpoint='' key='' version='' repository='' repository_key='' networks='' pod_range='' owner=''
     key_from='' former_key='' tunnel_port=8472 keep_suspend=false any_name=false undoing=false
     command=${1:-}
     case $command in
@@ -77,6 +78,7 @@ read_arguments() {
         case $option in
         --name) name=$value ;;
         --host-id) host_id=$value ;;
+        --endpoint) endpoint=$value ;;
         --key) key=$value ;;
         --key-from) expect_network "an entry of key_from (--key-from)" "$value" && key_from=${key_from:+$key_from,}$value ;;
         --remove-key) former_key=$value ;;

@@ -14,3 +14,8 @@ record_host_id() {
     [ -n "$host_id" ] && [ "$host_id" != "$(noted host-id)" ] && will "record its hostID" || return 0
     note host-id "$host_id"
 }
+
+record_name_and_endpoint() {
+    [ -n "$endpoint" ] && [ "$name $endpoint" != "$(noted listed-as)" ] && will "record its name and address" || return 0
+    note listed-as "$name $endpoint"
+}

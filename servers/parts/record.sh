@@ -5,6 +5,7 @@
 #             recorded, and the last "home" is that of the user lending.
 #             "forwarding" is followed by off, on or docker, as it was found, and "network" by an interface of that time.
 #   host-id   the hostID, which the script of a join compares with that of its spec
+#   listed-as the name and the endpoint in the list, which that script compares if either side has no hostID
 #   key       the latest key of the cluster, and key-from, the networks to which this script has limited it
 #   before/   a copy of each file that was replaced
 #   pending/  steps that are due, and whose result cannot be seen afterwards, such as a restart

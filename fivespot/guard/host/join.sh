@@ -23,7 +23,7 @@ need_delivery() {
 # would destroy what they prepare.
 clear_earlier_lending() {
     need_delivery
-    ! is_other_host || refuse 190 "it was prepared with the hostID $prepared_as, and the spec has $given_host"
+    ! is_other_host || refuse 190 "$mismatch"
     check_earlier_lending
     adopt_marked_node
     if load_lending; then

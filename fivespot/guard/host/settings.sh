@@ -5,6 +5,8 @@
 #
 #   cluster        the namespace, name and uid of the Cluster
 #   host           the hostID
+#   name           the name of the ScheduledMachine
+#   endpoint       the address and port at which the provider logs in
 #   distribution   kubeadm or k0s
 #   lending        the name that the receipt repeats; this and the next two only with the guard
 #   window         the start of the schedule's window
@@ -25,6 +27,8 @@ pick() {
 read_given_settings() {
     pick "$GIVEN" cluster && given_cluster=$fact
     pick "$GIVEN" host && given_host=$fact
+    pick "$GIVEN" name && given_name=$fact
+    pick "$GIVEN" endpoint && given_endpoint=$fact
     pick "$GIVEN" distribution && given_distribution=$fact
     pick "$GIVEN" lending "$given_cluster" && given_lending=$fact
     pick "$GIVEN" window none && given_window=$fact
@@ -34,11 +38,21 @@ read_given_settings() {
 # differ A B: what is not known differs from nothing.
 differ() { [ -n "$1" ] && [ -n "$2" ] && [ "$1" != "$2" ]; }
 
-# Whether the preparation has given this server another hostID than the manager's. Sets $prepared_as.
+# Whether this server was prepared as another host than the manager means. Sets $mismatch.
 is_other_host() {
-    prepared_as=$(cat "$ROOT/var/lib/fivespot-prepare/host-id" 2>/dev/null)
-    differ "$prepared_as" "$given_host"
+    prepared_id=$(print_prepared host-id)
+    if [ -n "$prepared_id" ] && [ -n "$given_host" ]; then
+        mismatch="it was prepared with the hostID $prepared_id, and the spec has $given_host"
+        differ "$prepared_id" "$given_host"
+        return
+    fi
+    # A server that was renamed keeps its address, and one that was renumbered keeps its name.
+    listed=$(print_prepared listed-as)
+    mismatch="it was prepared as ${listed%% *} at ${listed#* }, and the spec is for $given_name at $given_endpoint"
+    differ "${listed%% *}" "$given_name" && differ "${listed#* }" "$given_endpoint"
 }
+
+print_prepared() { cat "$ROOT/var/lib/fivespot-prepare/$1" 2>/dev/null; }
 
 is_lent_to_other_cluster() { pick "$settings" cluster && differ "$fact" "$given_cluster"; }
 

@@ -18,6 +18,7 @@ BOTH = pytest.mark.parametrize("server", [KUBEADM, K0S], indirect=True, ids=["ku
 GUARDED_OR_NOT = pytest.mark.parametrize("guarded", [True, False], ids=["guarded", "unguarded"])
 SAME_NAME_ELSEWHERE = Target("lending/prod/77aa")
 POD = "pods/0c9d5e4e-5b7c-4d0e-9d57-3f6f1f0a9b11"
+LISTED_AS = "var/lib/fivespot-prepare/listed-as"
 TOKEN = f"{POD}/volumes/kubernetes.io~projected/token"
 
 
@@ -109,10 +110,46 @@ def test_a_server_that_answers_at_the_address_of_another_is_left_as_it_is(server
 
 
 @pytest.mark.parametrize(("prepared", "listed"), [("desk-1", ""), ("", "desk-1"), ("ä $(b) '%101", "ä $(b) '%101")])
-def test_only_two_host_ids_that_differ_refuse_a_join(server: Server, prepared: str, listed: str) -> None:
+def test_a_host_id_that_only_one_side_has_refuses_no_join(server: Server, prepared: str, listed: str) -> None:
     if prepared:
         prepare_as(server, prepared)
     target = PROD._replace(host_id=listed)
+    server.lend(guarded=False, target=target)
+    server.clean_up(target)
+    assert not server.processes
+
+
+@GUARDED_OR_NOT
+@pytest.mark.parametrize(("prepared", "listed"), [("", ""), ("SN-1", ""), ("", "SN-2")])
+def test_without_two_host_ids_a_join_for_another_name_and_address_is_refused(
+    server: Server, guarded: bool, prepared: str, listed: str
+) -> None:
+    prepare_as(server, prepared)
+    server.write(LISTED_AS, "desk-1 192.0.2.1:22\n")
+    other = PROD._replace(host_id=listed, name="desk-2", endpoint="192.0.2.2:22")
+    refused = server.bootstrap(guarded=guarded, target=other, prepare="touch changed")
+    assert refused.code == 190
+    assert not server.has("changed")
+
+    cluster = server.lend(guarded=guarded, target=PROD._replace(name="desk-1", endpoint="192.0.2.1:22"))
+    assert server.clean_up(other).code == 0
+    assert (server.processes.keys(), server.resets) == (cluster, 0)
+
+
+@pytest.mark.parametrize(
+    "listed",
+    [
+        {"name": "renamed", "endpoint": "192.0.2.1:22"},
+        {"name": "desk-1", "endpoint": "2001:db8::7:2222"},
+        {"name": "from-a-pool"},
+        {"host_id": "SN-1", "name": "renamed", "endpoint": "192.0.2.2:22"},
+    ],
+    ids=str,
+)
+def test_a_server_that_keeps_its_name_its_address_or_its_host_id_joins(server: Server, listed: dict[str, str]) -> None:
+    prepare_as(server, "SN-1")
+    server.write(LISTED_AS, "desk-1 192.0.2.1:22\n")
+    target = PROD._replace(**listed)
     server.lend(guarded=False, target=target)
     server.clean_up(target)
     assert not server.processes

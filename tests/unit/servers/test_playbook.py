@@ -147,6 +147,7 @@ def test_servers_that_are_off_refused_or_lent_do_not_stop_the_others(checkout):
     assert (node.state(), lent.state()) == untouched
     assert plain.read(f"{HOME}/.ssh/authorized_keys") == f"{KEY}\n"
     assert desk.read(f"{RECORD}/host-id") == "SN 'ä'\n"
+    assert plain.read(f"{RECORD}/listed-as") == "lab-4 192.0.2.44:22\n"
     assert "from 192.0.2.0/24" in plain.read("/etc/ufw/rules")
     assert [each.path("/etc/sudoers.d/take-back").exists() for each in (plain, desk)] == [False, True]
 

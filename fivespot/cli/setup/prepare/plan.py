@@ -32,6 +32,7 @@ def _entry(host: Host, settings: Settings, key: SshKey | None, former_key: str) 
     values = [
         ("name", host.name),
         ("host-id", host.host_id),
+        ("endpoint", host.endpoint),
         ("workstation", host.owner),
         ("key", key.public if key else ""),
         ("remove-key", former_key),

@@ -25,6 +25,7 @@ from fivespot.lending.cluster_api import EXCLUDE_DRAIN, EXCLUDE_VOLUMES
 from fivespot.lending.guard_marks import GuardMark, guard_bootstrap
 from fivespot.lending.kinds import SCHEDULED_MACHINES
 from fivespot.lending.reset import clean_up_field, leaves_reset_to_us, reset_command
+from fivespot.lending.servers import server_at
 from fivespot.lending.status import items_at
 from fivespot.runtime import Head, Object, Resource, owner_reference
 from fivespot.runtime.objects import group_of
@@ -98,14 +99,26 @@ def build_embedded(
         "metadata": _metadata(body, embedded.get("metadata"), known_hash),
         "spec": embedded["spec"],
     }
-    spec = body["spec"]
-    target = Target(f"{body['metadata']['namespace']}/{spec['clusterName']}/{cluster_uid}", spec.get("hostID") or "")
+    target = _target(body, cluster_uid)
     if field == "bootstrapSpec":
         _extend_bootstrap(built, body, kata=kata)
         _prepare_clean_up(built, body, target, guard)
     elif command := _default_clean_up(body, target):
         built["spec"] = {**_decoded(built["spec"]), clean_up_field(built["apiVersion"]): [command]}
     return built
+
+
+def _target(body: Mapping[str, Any], cluster_uid: str) -> Target:
+    metadata, spec = body["metadata"], body["spec"]
+    infrastructure = spec["infrastructureSpec"]
+    remote = _decoded(infrastructure["spec"]) if infrastructure["kind"] == REMOTE_MACHINE else {}
+    server = server_at(None, remote.get("address"), remote.get("port"))
+    return Target(
+        cluster=f"{metadata['namespace']}/{spec['clusterName']}/{cluster_uid}",
+        host_id=spec.get("hostID") or "",
+        name=metadata["name"],
+        endpoint=server.endpoint if server else "",
+    )
 
 
 def _default_clean_up(body: Mapping[str, Any], target: Target) -> str:

@@ -143,9 +143,10 @@ def test_a_node_of_the_control_plane_leaves_etcd(server):
 @pytest.mark.parametrize("kind", ["KubeadmConfig", "K0sWorkerConfig"])
 @pytest.mark.parametrize("guarded", [True, False])
 def test_a_worker_gets_the_script_and_one_call_of_it_for_its_cluster_and_host(kind, guarded):
-    bootstrap, remote = children(kind=kind, guarded=guarded)
+    bootstrap, remote = children({"address": "Desk.example.com."}, kind=kind, guarded=guarded)
     assert has_script(bootstrap)
-    assert remote == {"cleanUpCommands": [clean_up_command(Target("lab/prod/0d2b", "SN-1"))]}
+    target = Target("lab/prod/0d2b", "SN-1", name="desk", endpoint="desk.example.com:22")
+    assert remote["cleanUpCommands"] == [clean_up_command(target)]
 
 
 @pytest.mark.parametrize(
