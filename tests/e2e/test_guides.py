@@ -64,7 +64,7 @@ def test_the_manager_exports_the_labels_that_the_table_of_metrics_states(environ
 @pytest.mark.parametrize("way", range(3), ids=["for maintenance", "in an emergency", "for good"])
 def test_a_running_machine_is_taken_back_by_hand(environment: Environment, way: int) -> None:
     namespace = sandbox(environment)
-    block = blocks_run_by(DOCS / "guides/routine-tasks.md", "tests/e2e/test_guides.py")[way]
+    block = blocks_run_by(DOCS / "guides/handback.md", "tests/e2e/test_guides.py")[way]
     with tempfile.TemporaryDirectory() as folder:
         block.run(Path(folder), shell_in(Path(folder), environment.plane, namespace), 200)
     assert environment.plane.kubectl("get", "machines", "-n", namespace, "-o", "name") == ""

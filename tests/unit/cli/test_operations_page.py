@@ -5,7 +5,7 @@ from support.transcript import DOCS
 
 
 def test_all_servers_of_the_namespace_go_back(rig):
-    [block] = blocks_run_by(DOCS / "guides/routine-tasks.md", "tests/unit/cli/test_operations_page.py")
+    [block] = blocks_run_by(DOCS / "guides/handback.md", "tests/unit/cli/test_operations_page.py")
     other = rig.named("db")
     other.create("hours")
     rig.wait(30)
