@@ -13,6 +13,7 @@ from unit.cli.lab import OWNERS
 
 HEALTHY = {}
 NEVER_JOINS = {"create": "Never"}
+WHY_ANSWERS = "../tests/unit/cli/why_answers.md"
 
 
 @pytest.mark.costly
@@ -54,7 +55,7 @@ def test_a_server_that_is_switched_off_is_silent(lab):
     lab.until(2, "20:30")
     lab.set_fault(2, "off")
     lab.until(3, "08:00")
-    lab.replay("guides/handback.md", "Not confirmed")
+    lab.replay(WHY_ANSWERS, "A server is unreachable")
 
 
 @pytest.mark.costly
@@ -63,7 +64,7 @@ def test_a_refused_key_is_still_named_on_the_next_day(lab):
     lab.until(1, "19:01")
     lab.fail_join(2, "failed to connect to host: not connected: ssh: unable to authenticate")
     lab.until(2, "09:00")
-    lab.replay("operate/troubleshooting.md", "A server does not join")
+    lab.replay(WHY_ANSWERS, "A server does not join")
 
 
 @pytest.mark.costly
@@ -83,6 +84,7 @@ def test_an_operator_confirms_a_server_that_was_cut_off(lab):
     lab.until(2, "06:00")
     lab.set_fault(1, "cut off")
     lab.until(2, "08:00")
+    lab.replay(WHY_ANSWERS, "A hand-back is not confirmed")
     lab.replay("operate/troubleshooting.md", "A hand-back is not confirmed")
 
 
