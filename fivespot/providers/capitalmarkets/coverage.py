@@ -21,7 +21,7 @@ from fivespot.schedule.grammar import DAY, DAYS
 from fivespot.schedule.market import MarketCalendar, MarketTimeline
 from fivespot.schedule.market.advice import WHOLE_DAY
 from fivespot.schedule.market.catalog import Catalog
-from fivespot.schedule.market.exchange import Exchange
+from fivespot.schedule.market.exchange import Exchange, Hours
 from fivespot.schedule.market.overlay import OverlayPattern
 from fivespot.schedule.market.provisional import provisional_holidays, with_provisional
 
@@ -101,13 +101,13 @@ class Coverage:
             return
         for day in sorted(own.holidays):
             # A holiday that the data has too is not reported: the data may have caught up with the spec.
-            if exchange.first <= day <= last and not (exchange.usual(day) or self._hours(day)):
-                why = f"it is a {DAYS[day.weekday()]}, on which {exchange.code} is closed"
+            if exchange.first <= day <= last and not (exchange.usual(day) or exchange.hours(day)):
+                why = f"it is a {DAYS[day.weekday()]}, which is no trade date of {exchange.code}"
                 yield f'holidays ("{day}") has no effect: {why}'
         for field, entries in (("earlyCloses", own.closes_on()), ("lateOpens", own.opens_on())):
             for day, time in entries.items():
                 if exchange.first <= day <= last and day not in own.holidays:
-                    hours = self._hours(day)
+                    hours = exchange.hours(day) if field == "earlyCloses" else self._hours(day)
                     # Equal times are not reported: the data may have caught up with the spec.
                     if not any(end >= time if field == "earlyCloses" else start <= time for start, end in hours):
                         yield f'{field} ("{day}") has no effect: {exchange.code} is closed at that time'
@@ -130,10 +130,10 @@ class Coverage:
                 remedy += f", such as {days[0]} ({expected.names[days[0]]}), or remove {needless} for provisional ones"
             yield f"extendUntil opens {data.code} from {first} to {last} without any holiday: {remedy}"
 
-    def _hours(self, day: date) -> list[tuple[int, int]]:
+    def _hours(self, day: date) -> Hours:
         """Return the exchange's hours on a date, with the evening that belongs to the next trade date."""
         evening = [(start + DAY, DAY) for start, _ in self.exchange.hours(day + timedelta(1)) if start < 0]
-        return [*self.exchange.hours(day), *evening]
+        return (*self.exchange.hours(day), *evening)
 
     def evaluate(self, at: datetime) -> Evaluation:
         """Return the state at an instant, without any change beyond the end of the verdicts.

@@ -298,7 +298,8 @@ class CapitalMarketsScheduleSpec(ApiModel):
     sessions: Annotated[list[TradingSession], Field(max_length=32), WINDOW_LIST] = Field(default=[])
     """The sessions of every week, in addition to those of the exchange if there is one."""
     holidays: Annotated[list[LocalDate], Field(max_length=366)] = Field(default=[])
-    """Local dates YYYY-MM-DD on which the market is closed from midnight to midnight."""
+    """Local dates YYYY-MM-DD on which the market is closed from midnight to midnight. With exchange, these and the
+    dates of earlyCloses and lateOpens are trade dates, each of which includes a session on the evening before."""
     early_closes: Annotated[list[EarlyCloseSpec], Field(max_length=366)] = Field(default=[])
     """Local dates on which nothing is open from some time on. Of several for one date, the first counts."""
     late_opens: Annotated[list[LateOpenSpec], Field(max_length=366)] | None = None

@@ -23,8 +23,8 @@ from fivespot.schedule import ScheduleError
 from fivespot.schedule.grammar import DAY
 from fivespot.schedule.market.catalog import Catalog
 from fivespot.schedule.market.exchange import Exchange, read_exchange, withdrawn_dates
+from fivespot.schedule.market.overlay import OverlayPattern
 from fivespot.schedule.market.rules import MarketCalendar
-from fivespot.schedule.market.timeline import closed_spans
 
 from .spec import CALENDAR_CHANGED
 
@@ -117,7 +117,7 @@ def _differences(
     old, new = (replace(each, last=max(each.last, extended)) for each in map(continued, (old, new)))
     closed = [
         (new.zone.instant_of(day * DAY + start), new.zone.instant_of(day * DAY + end))
-        for day, spans in closed_spans(own).items()
+        for day, spans in OverlayPattern(own, old, old.last).closures.items()
         for start, end in spans
     ]
     return set(map(str, withdrawn_dates(old, new, at, closed))), set(map(str, withdrawn_dates(new, old, at)))

@@ -64,7 +64,9 @@ def removed_hours(
 
     :param regular: the hours that the calendar would have without any dates.
     """
-    for day in sorted(each for each in closed_spans(calendar) if each >= day_of(first)):
+    # A holiday of an exchange can begin on the evening before.
+    days = {day - before for day in closed_spans(calendar) for before in (0, 1)}
+    for day in sorted(each for each in days if each >= day_of(first)):
         kept = _open_times(actual, day)
         if removed := [piece for usual in _open_times(regular, day) for piece in subtract(usual, kept)]:
             yield date_of(day), removed

@@ -25,19 +25,20 @@ class OverlayPattern(MarketPattern):
     looked up, not copied, so that all schedules on an exchange share them.
 
     :param endless: the exchange's usual week goes on after ``last``.
+    :ivar closures: the spans of each date that the calendar removes from the exchange's hours.
     """
 
     def __init__(self, calendar: MarketCalendar, exchange: Exchange, last: date, *, endless: bool = False) -> None:
         super().__init__(_with_closures(calendar, exchange) if calendar.sessions else calendar)
         self._exchange = exchange
         self._keeps_breaks = calendar.breaks is Breaks.KEEP
-        self._spec_closures = closed_spans(calendar)
         self._first, self._last = day_of(exchange.first), day_of(last)
         self.last_exception = max(self.last_exception or 0, self._last)
         self.reach = max(self.reach, 1)
         self.has_windows = True
         self.has_rule |= endless
         self._week = exchange.weeks[max(exchange.weeks)] if endless else ((),) * 7
+        self.closures = self._closures_of(calendar)
 
     def weekly_windows(self, weekday: int) -> Sequence[Interval]:
         return merge((*super().weekly_windows(weekday), *self._open_times_on(weekday, lambda day: self._week[day % 7])))
@@ -51,11 +52,28 @@ class OverlayPattern(MarketPattern):
         return listed if own is None else min(own, listed)
 
     def windows(self, day: int) -> Sequence[Interval]:
-        cuts = self._spec_closures.get(day, ())
+        cuts = self.closures.get(day, ())
         listed = [
             piece for session in self._open_times_on(day, self._exchange_hours) for piece in subtract(session, cuts)
         ]
         return merge((*super().windows(day), *listed))
+
+    def _closures_of(self, calendar: MarketCalendar) -> dict[int, list[Interval]]:
+        """Apply the calendar's dates to trade dates, as the exchange does. Special sessions replace a local date."""
+        special = {day_of(each.date) for each in calendar.special_sessions}
+        closures: dict[int, list[Interval]] = {day: [(0, DAY)] for day in special}
+        for day, spans in closed_spans(calendar).items():
+            for start, end in () if day in special else spans:
+                if start == 0 and (evening := self._trade_date_start(day)):
+                    closures.setdefault(day - 1, []).append((DAY + evening, DAY))
+                last = end if end < DAY else DAY + self._trade_date_start(day + 1)
+                closures.setdefault(day, []).extend(clip([(start, end)], 0, last))
+        return {day: merge(spans) for day, spans in closures.items()}
+
+    def _trade_date_start(self, day: int) -> int:
+        """Return 0 for midnight, or a negative time if the session opens on the evening before."""
+        hours = self._exchange_hours(day)
+        return min(hours[0][0], 0) if hours else 0
 
     def _exchange_hours(self, day: int) -> Hours:
         if day > self._last:

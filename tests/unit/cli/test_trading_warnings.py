@@ -304,7 +304,7 @@ def test_a_special_session_that_adds_and_drops_hours_is_named(tmp_path, spec, se
     assert ("specialSessions" in printed, "Warnings" in printed) == (noted, noted)
 
 
-def test_the_guides_closure_on_cme_keeps_the_next_trade_date(tmp_path):
+def test_a_closure_on_cme_by_a_late_open_keeps_the_next_trade_date(tmp_path):
     closure = {
         "lateOpens": [{"date": "2027-02-10", "open": "17:00"}],
         "earlyCloses": [{"date": "2027-02-09", "close": "16:00"}],

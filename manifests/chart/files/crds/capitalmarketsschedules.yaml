@@ -386,7 +386,9 @@ spec:
                       '', '''')'
                 maxItems: 32
               holidays:
-                description: Local dates YYYY-MM-DD on which the market is closed from midnight to midnight.
+                description: Local dates YYYY-MM-DD on which the market is closed from midnight to midnight. With
+                  exchange, these and the dates of earlyCloses and lateOpens are trade dates, each of which includes
+                  a session on the evening before.
                 type: array
                 default: []
                 items:

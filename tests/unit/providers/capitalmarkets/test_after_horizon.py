@@ -135,8 +135,8 @@ def test_an_upgrade_to_the_packaged_data_does_not_announce_holidays_that_were_pr
             {"specialSessions": [{"date": "2027-08-10", "start": "09:00", "end": "10:00"}]},
             False,
         ),
-        ("17:00-16:00", "closed", {"holidays": ["2027-08-10"]}, True),  # the evening before
-        ("17:00-16:00", "closed", {"holidays": ["2027-08-09", "2027-08-10"]}, False),
+        ("17:00-16:00", "closed", {"holidays": ["2027-08-10"]}, False),
+        ("17:00-16:00", "closed", {"holidays": ["2027-08-09"]}, True),
     ],
 )
 def test_data_that_catches_up_with_the_spec_is_not_announced(hours, becomes, entries, announced):

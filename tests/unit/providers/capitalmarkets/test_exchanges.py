@@ -162,6 +162,41 @@ def test_own_entries_are_laid_over_the_exchange(spec: dict[str, Any], expected: 
     assert " ".join(f"{at:%dT%H:%M}" for at, _ in changes) == expected
 
 
+@pytest.mark.parametrize("monday", [date(2027, 2, 8), date(2031, 2, 10)], ids=["in the data", "after the horizon"])
+@pytest.mark.parametrize(
+    ("holidays", "close", "closed"),
+    [
+        ([2], "", "Tue 16:00 Wed 17:00"),
+        ([2, 3], "", "Tue 16:00 Thu 17:00"),
+        ([0], "", "Fri 16:00 Mon 17:00"),
+        ([4], "", "Thu 16:00 Sun 17:00"),
+        ([], "12:00", "Wed 12:00 Wed 17:00"),
+    ],
+)
+def test_own_closures_are_trade_dates_and_spare_the_next_evening(
+    monday: date, holidays: list[int], close: str, closed: str
+) -> None:
+    spec = {
+        "afterHorizon": "Sessions",
+        "holidays": [str(monday + timedelta(day)) for day in holidays],
+        "earlyCloses": [{"date": str(monday + timedelta(2)), "close": close}] if close else [],
+    }
+    start = datetime.combine(monday - timedelta(30), datetime.min.time(), UTC)
+
+    def closures(schedule: Market) -> set[str]:
+        changes = list(schedule.timeline.transitions(start, start + timedelta(45)))
+        local = [f"{at.astimezone(ZoneInfo('America/Chicago')):%a %H:%M}" for at, _ in changes]
+        return {f"{local[index]} {local[index + 1]}" for index, (_, active) in enumerate(changes[:-1]) if not active}
+
+    assert closures(market("CMES", **spec)) - closures(market("CMES", afterHorizon="Sessions")) == {closed}
+    assert market("CMES", **spec).advice() == []
+
+
+def test_a_holiday_on_the_eve_of_a_trade_date_is_pointed_out() -> None:
+    [advice] = market("CMES", holidays=["2027-02-07"]).advice()
+    assert '"2027-02-07") has no effect' in advice
+
+
 def test_an_early_close_after_the_exchange_has_closed_is_pointed_out() -> None:
     closes = [{"date": "2026-12-23", "close": "15:00"}, {"date": "2026-12-24", "close": "15:00"}]
     [advice] = market("XLON", earlyCloses=closes).advice()
