@@ -21,6 +21,8 @@ _LIMITS = {
     "maxItems": "At most {} items.",
     "maxLength": "At most {} characters.",
 }
+_LONG = 30
+"""From this number of words on, a description that an earlier field has too is replaced by a link to that field."""
 
 
 def api_reference() -> Iterator[str]:
@@ -41,7 +43,7 @@ def api_reference() -> Iterator[str]:
 
 
 def _fields(schema: Schema, prefix: str, heading: str, shown: dict[str, str]) -> Iterator[tuple[str, str, str]]:
-    """Yield the rows of an object. ``shown`` has the link to each nested type that has its rows already."""
+    """Yield the rows of an object. ``shown`` has the link to each nested type and field that is described already."""
     for name, field in schema.get("properties", {}).items():
         required = ", required" if name in schema.get("required", ()) else ""
         limits = [text.format(json.dumps(field[key])) for key, text in _LIMITS.items() if key in field]
@@ -49,12 +51,17 @@ def _fields(schema: Schema, prefix: str, heading: str, shown: dict[str, str]) ->
         row = f"`{path}`", _type(field) + required
         description = prose(" ".join([field.get("description", ""), *limits]))
         members = json.dumps([inner.get("properties"), inner.get("required")])
+        link = f"`{path}` in [{heading}](#{heading.lower().replace(' ', '-')})"
+        first = shown.setdefault(json.dumps([name, field]), link)
+        if first != link and len(description.split()) >= _LONG:
+            yield *row, f"The same as {first}."
+            continue
         if members in shown:
             yield *row, f"{description} Same fields as {shown[members]}."
             continue
         yield *row, description
         if "properties" in inner:
-            shown[members] = f"`{path}` in [{heading}](#{heading.lower().replace(' ', '-')})"
+            shown[members] = link
             yield from _fields(inner, f"{path}{'[]' if 'items' in field else ''}.", heading, shown)
 
 

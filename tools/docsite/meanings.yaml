@@ -126,7 +126,7 @@ reasons:
   WaitingForRestore: The object was restored or moved a moment ago, and its Machine, or a set's member, may still arrive.
   WindowSkipped: No machine is created, because the window is shorter than its hand-back.
   Booked: A booking of the server is about to begin, so the machine is handed back, or not created.
-  ReclaimMalformed: The value of a named reclaim cannot be read, so it begins now or has no end. A Warning.
+  ReclaimMalformed: The value of a named reclaim cannot be read, so it begins now or has no end.
   ReclaimUnmet: A reclaim ended before the machine was gone, so its owner never had the server. Also reported when a reclaim is deleted with its ScheduledMachine.
   AnnouncementFailed: The labels of `spec.handback` cannot be written, so a guard keeps its last stop time and `minutes-left` may be too high. The write is retried.
   ReclaimEnded: A reclaim has expired or was removed.
@@ -190,7 +190,7 @@ reasons:
   HostsReleased: Members were let go, because `whenRemoved` is `Keep`.
   HostsRemoved: Members that are off the list were disabled.
   HostsSettled: Every host is in the desired state.
-  ManyHostsRemoved: An edit removes or replaces more than a quarter of the hosts. A Warning.
+  ManyHostsRemoved: An edit removes or replaces more than a quarter of the hosts.
   MemberEdited: The spec of a member was edited, and differs from the set's.
   KeptForReclaim: The object is deleted, and stays while its reclaims or bookings protect a server that another ScheduledMachine refers to, or may be about to.
   WaitingForBooking: A host is not lent until its bookings have ended, because they belong to a ScheduledMachine that has other owners or another Cluster, or is being deleted.

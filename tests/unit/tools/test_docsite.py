@@ -91,6 +91,19 @@ def test_the_reference_has_every_kind_and_command(site: dict[str, str]) -> None:
     assert "METRICS_PORT" in site["reference/cli.md"]
 
 
+def test_a_common_option_is_described_once_unless_a_command_gives_it_another_meaning(site: dict[str, str]) -> None:
+    sections = dict(section.split("\n", 1) for section in site["reference/cli.md"].split("\n## ")[1:])
+    assert [title for title, text in sections.items() if "Namespace to work in." in text] == ["Common options"]
+    assert "(#common-options): `--kubeconfig`, `--context`." in sections["fivespot rbac"]
+    assert "| `--kubeconfig FILE` | Write a kubeconfig" in sections["fivespot apiserver"]
+
+
+def test_a_long_description_of_a_field_is_given_once(site: dict[str, str]) -> None:
+    page = site["reference/api.md"]
+    assert page.count("Names of the owner's programs") == 1
+    assert "| `template.spec.killIfCommands` | list of string | The same as `killIfCommands` in [" in page
+
+
 def test_descriptions_are_escaped_outside_of_code_only() -> None:
     assert prose("a|b <c>\n  `<d>*`") == r"a\|b &lt;c> `<d>*`"
 
