@@ -185,12 +185,15 @@
             - name: Say why the cluster cannot use the server
               vars:
                 printed: "{{ login.stdout | default('') }} {{ login.stderr | default(login.msg) }}"
+                logged: "{{ log.stdout_lines | default([]) | select | join('; ') }}"
+                remedies: "{{ lookup('file', playbook_dir ~ '/login-remedies.yaml') | from_yaml }}"
               ansible.builtin.fail:
                 msg: >-
                   The cluster's login as lending has failed, so the server does not count as prepared.
                   The login printed: {{ printed | trim | default('nothing', true) }}.
-                  The server logged: {{ log.stdout_lines | default([]) | select | join('; ') | default('nothing', true) }}.
-                  docs/reference/server.md#if-the-login-fails has the usual causes.
+                  The server logged: {{ logged | default('nothing', true) }}.
+                  {% for each in remedies if each.signs | select('in', printed ~ logged) | list %}{% if loop.first %}{{
+                  each.cause }} {{ each.remedy }} Then prepare the server again.{% endif %}{% endfor %}
                   If only the cluster may log in as lending, or key_from leaves out your computer,
                   write 'check_login: false' in preparation.yaml.
 

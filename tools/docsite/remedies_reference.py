@@ -5,6 +5,8 @@ from __future__ import annotations
 import re
 from collections.abc import Iterable, Iterator, Sequence
 
+import yaml
+
 from fivespot.cli.shared.crd_manifests import definitions
 from fivespot.guard import REFUSALS
 from fivespot.lending.join_errors import JOIN_ERRORS
@@ -26,6 +28,8 @@ def remedies_reference() -> Iterator[str]:
     refusals = ((*refusal, str(status)) for status, refusal in REFUSALS.items())
     yield from _section("A server refuses a join", (*_HEADER, "Exit status"), refusals)
     yield from _section("The playbook refuses a server", _HEADER, _script_refusals())
+    logins = yaml.safe_load((ROOT / "servers/login-remedies.yaml").read_text(encoding="utf-8"))
+    yield from _section("The cluster's login fails", _HEADER, ((each["cause"], each["remedy"]) for each in logins))
     found = ((problem, _PRINTED if advice == UNKNOWN else advice, code) for code, problem, advice in findings())
     yield from _section("Findings of doctor", (*_HEADER, "Code"), found)
     yield from _list("The API server refuses an object", _validation_messages(list(definitions())))

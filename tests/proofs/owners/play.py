@@ -11,7 +11,7 @@ from testservers import Site, System
 
 from .case import Case, Ending
 from .lab import Lab, booted_lab
-from .remedies import follow_answer, follow_checks, follow_page, lines_with_a_remedy
+from .remedies import follow_answer, follow_checks, follow_login_remedy, lines_with_a_remedy
 
 _PREPARED = "It is prepared."
 _PORTS = {10250, 8472}
@@ -93,7 +93,7 @@ def _prepare(lab: Lab, case: Case) -> None:
             lab.run(case.remedy) if case.remedy else follow_answer(lab, answer)
             lab.run(case.after_remedy)
     elif case.ends is Ending.LOGIN_FAILS:
-        follow_page(lab, answer.rpartition("The cluster's login")[2])
+        follow_login_remedy(lab, answer.rpartition("The cluster's login")[2])
 
     second = lab.admin.prepare()
     left = [line.partition(":")[0] for line in lines_with_a_remedy(second)]

@@ -37,21 +37,17 @@ def follow_checks(lab: Lab, answer: str) -> None:
         _follow(lab, line)
 
 
-def follow_page(lab: Lab, answer: str) -> None:
-    """Follow the one row of "If the login fails" that fits the answer."""
-    section = _PAGE.read_text().partition("## If the login fails")[2].partition("\n## ")[0]
-    rows = re.findall(r"^\| (`.*?) \| (.*) \|$", section, re.MULTILINE)
-    [remedy] = [text for signs, text in rows if any(sign in answer for sign in re.findall("`(.*?)`", signs))]
-    quoted = re.findall("`(.*?)`", remedy)
+def follow_login_remedy(lab: Lab, answer: str) -> None:
+    """Follow the remedy in the answer to a login that has failed."""
     with lab.owner_acts():
-        if remedy.startswith("Run "):
-            lab.run(quoted[0])
-        elif remedy.startswith("Add the block "):
-            _add_block_to_sshd(lab, *quoted)
+        if found := re.search(r"begin (\S+) with the line '(.*?)'", answer):
+            _write(lab, found[1], [found[2], *_read(lab, found[1])])
+        elif found := re.search(r"add the lines (.*) above all other Match blocks", answer):
+            _add_block_to_sshd(lab, *re.findall("'(.*?)'", found[1]))
         else:
-            assert "in front of the command that prints" in remedy, f"cannot follow: {remedy}"
-            *files, guard = quoted
-            lab.run(f"sed -i 's/^echo /{re.escape(guard)} &/' {' '.join(files)} || true")
+            found = re.search(r"In (\S+) or (\S+), put '(.*?)' in front of the command that prints", answer)
+            assert found, f"cannot follow: {answer}"
+            lab.run(f"sed -i 's/^echo /{re.escape(found[3])} &/' {found[1]} {found[2]} || true")
 
 
 def _follow(lab: Lab, line: str) -> None:

@@ -201,8 +201,8 @@ def test_the_guide_prepares_all_servers_with_one_command_and_upgrades_one_first(
     assert [server.packages()["kubelet"][:4] for server in servers] == ["1.34", "1.35"]
 
 
-@pytest.mark.parametrize("fault", ["another key", "a login script that prints"])
-def test_a_server_is_called_prepared_only_after_a_login(checkout, fault):
+@pytest.mark.parametrize(("fault", "remedy"), [("another key", "ssh-keygen"), ("a login script that prints", "sshrc")])
+def test_a_server_is_called_prepared_only_after_a_login(checkout, fault, remedy):
     server, _ = checkout.list_host(), checkout.list_host()
     if fault == "another key":
         (checkout.home / "lab-key").write_text("ssh-ed25519 other")
@@ -211,6 +211,7 @@ def test_a_server_is_called_prepared_only_after_a_login(checkout, fault):
     code, hosts, output = checkout.play("-e only=lab-1")
     assert (code, hosts) == (2, {"lab-1": ["changed", "failed"]}), output
     assert (PREPARED in output, "check_login" in output, "turned lending away" in output) == (False, True, True)
+    assert [word for word in ("ssh-keygen", "sshrc", "Match User") if word in output] == [remedy]
     assert checkout.play("-e only=lab-1 --check")[0] == 2
 
     (checkout.home / "lab-key").write_text(KEY)
