@@ -29,7 +29,7 @@ refuse_containerd_setting() {
 
 refuse_to_replace_containerd_config() {
     refuse "The owner's settings of containerd would be lost if $(containerd_files | paste -s -d ' ') were replaced: $1." \
-        "Make the following changes as docs/reference/server.md#keep-the-owners-containerd-settings says, and restart containerd."
+        "Make the following changes. If the file has that line or section already, edit it, because containerd does not start with a second one. Then check the file and restart containerd, which leaves containers running: containerd config dump >/dev/null && systemctl restart containerd"
     grep -qs '^version *= *[2-9]' "$ROOT$CONTAINERD_CONFIG" ||
         refuse "$CONTAINERD_CONFIG has the format of version 1." "Begin it with the line: version = 2"
     while read -r section setting value; do

@@ -133,7 +133,7 @@ reasons:
   Reclaimed: Somebody has taken the machine back for a time. The message says who, why and until when.
   NoTemplateHash: The Machine was created by 5-Spot, so its template is unknown.
   NodeDraining: Cluster API is draining and removing the machine.
-  NodeTaintsUnsupported: With this bootstrap kind, `nodeTaints` needs Cluster API's feature gate `MachineTaintPropagation`.
+  NodeTaintsUnsupported: With this bootstrap kind, `nodeTaints` needs Cluster API 1.12 or newer with the feature gate `MachineTaintPropagation`, so no machine is created.
   NotActedOn: The reason of condition `UnsupportedFields`.
   NotChecked: The dry runs of a new or edited spec are pending.
   NotLaunchable: Condition `Launchable` has become False.
@@ -195,7 +195,7 @@ reasons:
   KeptForReclaim: The object is deleted, and stays while its reclaims or bookings protect a server that another ScheduledMachine refers to, or may be about to.
   WaitingForBooking: A host is not lent until its bookings have ended, because they belong to a ScheduledMachine that has other owners or another Cluster, or is being deleted.
   AddressShared: Another ScheduledMachine has the same address and port, and a different hostID, so no machine is created.
-  UserDataTooLarge: The files and commands of the bootstrap data, with those of the guard, exceed what the cloud accepts as user data.
+  UserDataTooLarge: The files and commands of the bootstrap data, with those of the guard, exceed the user data that OpenStack, Azure, DigitalOcean or Hetzner Cloud accepts. Files from Secrets, and what the bootstrap provider adds, are not counted.
   ServerNotBlocked: A reclaim or kill switch from before 0.4.0 does not keep another ScheduledMachine for the same server down.
   MachineLeftBehind: The object is deleted without its Machine, which it did not control.
   MemberKept: A member would be deleted or moved to another server, and is kept because somebody disabled, killed, held, reclaimed or booked it.

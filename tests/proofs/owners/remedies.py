@@ -1,4 +1,4 @@
-"""Follows the remedies in the playbook's answers and on its page word for word, as a reader would."""
+"""Follows the remedies in the playbook's answers word for word, as a reader would."""
 
 from __future__ import annotations
 
@@ -6,13 +6,8 @@ import base64
 import re
 import shlex
 
-from support.doc_pages import blocks_run_by
-from support.transcript import DOCS
-
 from .lab import Lab
 
-_PAGE = DOCS / "reference/server.md"
-_THIS_FILE = "tests/proofs/owners/remedies.py"
 _WITH_A_REMEDY = re.compile(r'^ +"((?:Refused:|Warning:|Failed:|Stays: .*To remove it,) .*)",?$', re.MULTILINE)
 
 
@@ -26,9 +21,8 @@ def follow_answer(lab: Lab, answer: str) -> None:
     assert lines, f"there is no remedy in: {answer}"
     for line in lines:
         _follow(lab, line)
-    if any("and restart containerd." in line for line in lines):
-        [block] = blocks_run_by(_PAGE, _THIS_FILE)
-        lab.run(block.steps[0].script)
+    for restart in re.findall(r"leaves containers running: (.*)", "\n".join(lines)):
+        lab.run(restart)
 
 
 def follow_checks(lab: Lab, answer: str) -> None:
@@ -84,7 +78,7 @@ def _add_block_to_sshd(lab: Lab, *block: str) -> None:
 
 
 def _with_setting(lines: list[str], section: str, setting: str) -> list[str]:
-    """Change the line of a TOML section, or else add it, as the page says."""
+    """Change the line of a TOML section, or else add it, as the answer says."""
     plain = [re.sub("['\" ]", "", line) for line in lines]
     if section.replace("'", "") not in plain:
         return [*lines, section, setting]

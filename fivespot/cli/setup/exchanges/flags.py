@@ -25,6 +25,10 @@ def exchanges(**options: Unpack[_Options]) -> None:
     """List the exchanges that a CapitalMarketsSchedule can name, or the coming holidays of some.
 
     With --exchange-data, check that file and show the open time that it removes from the packaged calendars.
+
+    In a calendar, weeks has the usual hours by the date from which they apply, and the calendar begins with the first.
+    Hours with a break are "09:30-12:00, 13:00-16:00", and "17:00-16:00" opens on the evening before. An entry of dates
+    has such hours or "closed", and its name may follow a semicolon.
     """
     from .command import exchanges as run
 

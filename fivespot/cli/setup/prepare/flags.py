@@ -87,9 +87,12 @@ def prepare(**options: Unpack[_Options]) -> None:
     key_from        the only networks from which the cluster's key may log in
     check_login     false if your computer may not log in as lending
     keep_suspend    the workstations that may still suspend
-    kubernetes      the version, if the servers join another cluster
-    repository      the URL of a mirror of Kubernetes' apt repository
-    repository_key  the URL of another Release.key for that repository
+    kubernetes      a version such as v1.34; default: that of kubectl's cluster
+    repository      the URL of an apt mirror of that version, with Release.key
+    repository_key  the URL of another Release.key, if that one has expired
+
+    For key_from, list the networks of k0smotron's nodes, or of its Pods if they are not masqueraded. Add your own
+    computer, or turn check_login off. List a host in keep_suspend before you prepare it.
 
     A run keeps the other keys of the user lending, and limits such as from=. To replace the cluster's key, wait until
     no server is lent. Go on after the second line only if every host is prepared:
