@@ -2,17 +2,23 @@
 
 from __future__ import annotations
 
+import re
 from pathlib import Path
+from textwrap import indent
 
-from e2e.newcomer import NAMESPACE, Newcomer
+from e2e.newcomer import NAMESPACE, Newcomer, block_with
 from e2e.office import Office, office_of
 from fivespot import __version__
 from harness import MANIFESTS, SYSTEM_NAMESPACE
+from support.guide import LAB
+from support.transcript import DOCS
 from testhosts import HostCluster
 
 from .cluster import Facts
 from .helm_release import REPOSITORY, helm_upgrade, import_image, ready_pods
 from .lent_host import MACHINE
+
+_OWNERS_ETCD = "/var/lib/etcd/member"
 
 
 def upgrade_on_flannel(cluster: HostCluster, scratch: Path, images: Path, previous: str, chart: Path) -> Facts:
@@ -35,17 +41,35 @@ def upgrade_on_flannel(cluster: HostCluster, scratch: Path, images: Path, previo
         lab.night()
         yield f"{previous} lends a guarded host on Flannel", f"Jobs in {lab.pod_ranges[-1]} reach a Service"
 
+        # The steps of the changelog concern only the objects that this check names.
+        assert not {finding["code"] for finding in user.findings()} & {"NoCleanUp", "ResetErasesEtcd"}
         yield f"Upgrade to {__version__} in that night", _change_release(lab, __version__)
+        desk.run(f"mkdir -p {_OWNERS_ETCD}")
         user.apply_lab(doctor=False)
         lab.night()
         yield "The night after it", f"with today's `lab.yaml`, Jobs in {lab.pod_ranges[-1]} reach a Service"
 
+        user.apply_lab(_lab_for_roll_back(), doctor=False)
         yield f"Roll-back to {previous} in that night", _change_release(lab, previous)
         lab.night()
         lab.morning()
         lab.expect_owner_connected()
         assert user.host.run("ls /etc/kubernetes/kubelet.conf 2>/dev/null || true") == ""
         yield "The night after that", f"Jobs in {lab.pod_ranges[-1]} reach a Service, and by day the owner does"
+        desk.run(f"test -d {_OWNERS_ETCD}")
+        yield "The owner's /var/lib/etcd", "it outlasts the hand-backs of both releases"
+
+
+def _lab_for_roll_back() -> str:
+    """Return today's ``lab.yaml`` after the steps under "Rolling back" in the changelog."""
+    clean_up = block_with("--skip-phases", DOCS / "reference/cluster-api.md")
+    reservation = '- {name: system-reserved, value: "memory=2Gi,pid=4096"}\n'
+    return _add_below(_add_below(LAB, "sshKeyRef", clean_up), "fail-swap-on", reservation)
+
+
+def _add_below(text: str, word: str, lines: str) -> str:
+    [(line, margin)] = re.findall(rf"^(( *).*{word}.*\n)", text, re.MULTILINE)
+    return text.replace(line, line + indent(lines, margin))
 
 
 def _change_release(lab: Office, version: str) -> str:
