@@ -18,6 +18,8 @@ import yaml
 import fivespot
 from fivespot.api import names
 from fivespot.contract import late
+from fivespot.contract.provider import CLOSE_CERTAIN
+from fivespot.contract.warnings import INHERITED_WARNINGS, MEMBER_WARNINGS
 from fivespot.lending.child_kinds import K0S_WORKER_CONFIG, KUBEADM_CONFIG, REMOTE_MACHINE
 from fivespot.lending.cluster_conditions import INFRASTRUCTURE_READY
 from fivespot.lending.controls import Want
@@ -27,7 +29,23 @@ from fivespot.runtime.status_writer import ANOTHER_WRITER
 from .markup import table
 
 _PACKAGE = Path(fivespot.__file__).parent
-_READERS = (_PACKAGE / "lending/health.py", _PACKAGE / "lending/problems.py")
+_NOT_WRITERS = frozenset(
+    _PACKAGE / path
+    for path in (
+        "lending/health.py",
+        "lending/problems.py",
+        "lending/state.py",
+        "contract/provider.py",
+        "contract/warnings.py",
+    )
+)
+"""These modules read or define the conditions of other kinds, and write none."""
+_IMPORTED = {
+    "CLOSE_CERTAIN": CLOSE_CERTAIN,
+    "INHERITED_WARNINGS": INHERITED_WARNINGS,
+    "MEMBER_WARNINGS": MEMBER_WARNINGS,
+}
+"""The conditions that the contract defines for schedules. They count where a provider writes them."""
 _ANY_SCHEDULE = "Common to schedules"
 _CAMEL_CASE = re.compile("(?:[A-Z]+[a-z]+)+")
 _NOT_REASONS = frozenset(
@@ -74,9 +92,8 @@ def written_names() -> dict[str, dict[str, str]]:
     sources |= {kind: [f"providers/{module.split('.')[-2]}/*.py"] for kind, module in SHIPPED.items()}
     written: dict[str, dict[str, str]] = defaultdict(dict)
     for owner, patterns in sources.items():
-        # The verdict on a status names conditions of every kind, and writes none.
         paths = (path for pattern in patterns for path in _PACKAGE.glob(pattern))
-        for path in (path for path in paths if path not in _READERS):
+        for path in (path for path in paths if path not in _NOT_WRITERS):
             for name, event in _scan(ast.parse(path.read_text())):
                 if _CAMEL_CASE.fullmatch(name) and name not in _NOT_REASONS:
                     written[owner][name] = event or written[owner].get(name, "")
@@ -87,7 +104,7 @@ def written_names() -> dict[str, dict[str, str]]:
 
 
 def _scan(module: ast.Module) -> Iterator[tuple[str, str]]:
-    constants: dict[str, str] = {}
+    constants = dict(_IMPORTED)
     for statement in module.body:
         match statement:
             case ast.AnnAssign(ast.Name(name), value=ast.Constant(str(text))) | ast.Assign(

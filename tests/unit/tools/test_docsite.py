@@ -41,6 +41,20 @@ def test_every_condition_and_reason_of_the_code_has_a_meaning_and_no_other() -> 
     assert written == {*meanings()["conditions"], *meanings()["reasons"]}, "edit tools/docsite/meanings.yaml"
 
 
+@pytest.mark.parametrize(
+    ("name", "kind"),
+    [
+        ("MemberWarnings", "CompositeSchedule"),
+        ("InheritedWarnings", "Common to schedules"),
+        ("CloseCertain", "Common to schedules"),
+        ("HandbackComplete", "ScheduledCapacity"),
+        ("HostsChanging", "ScheduledMachineSet"),
+    ],
+)
+def test_a_condition_or_reason_is_listed_only_under_the_kind_that_writes_it(name: str, kind: str) -> None:
+    assert [owner for owner, names in written_names().items() if name in names] == [kind]
+
+
 def test_every_page_is_in_the_navigation_and_in_llms_txt(index: str) -> None:
     listed = set(re.findall(r"^- \[.+?\]\((.+?)\): \S", llms_txt(index), re.MULTILINE))
     pages = {str(page.relative_to(DOCS)).replace("README", "index") for page in DOCS.rglob("*.md")}
