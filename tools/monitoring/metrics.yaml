@@ -149,15 +149,15 @@ Fleet:
 
   - name: fivespot_stopped
     type: gauge
-    meaning: Whether an administrator has [stopped everything](operate/operations.md#limits-and-the-global-pause).
+    meaning: Whether an administrator has set the [global pause](operate/operations.md#limits-and-the-global-pause).
     panels:
-      - {title: Stopped by an administrator, style: problem, unit: bool_yes_no, queries: {stopped: max($metric)}}
+      - {title: Global pause, style: problem, unit: bool_yes_no, queries: {stopped: max($metric)}}
     alerts:
       - name: FivespotStopped
         expr: max by (job, namespace) ($metric) == 1
         for: 1h
         severity: warning
-        summary: An administrator's stop is still in force.
+        summary: The global pause is still in force.
         description: No schedule has created or deleted a machine for an hour.
 
   - name: fivespot_admission_policy_bound
@@ -239,7 +239,7 @@ Lending:
         expr: max by (job, namespace, name) (label_replace(max_over_time($metric{reason="NotReadyInTime"}[2m]), $own_namespace))
         severity: warning
         summary: A machine does not become ready.
-        description: ScheduledMachine {{ $labels.namespace }}/{{ $labels.name }} is wanted and was not ready in time.
+        description: ScheduledMachine {{ $labels.namespace }}/{{ $labels.name }} is desired and was not ready in time.
       - name: FivespotMachineNodeLost
         expr: max by (job, namespace, name) (label_replace(max_over_time($metric{reason="NodeLost"}[2m]) unless ignoring (reason) max_over_time(fivespot_machine_silent[2m]), $own_namespace))
         for: 5m
@@ -257,7 +257,7 @@ Lending:
         expr: max by (job, namespace, name) (label_replace(max_over_time($metric{reason="HeldPastClose"}[2m]), $own_namespace))
         severity: warning
         summary: A machine is held past the close of its schedule.
-        description: ScheduledMachine {{ $labels.namespace }}/{{ $labels.name }} is kept by a hold, a pause or a stop.
+        description: ScheduledMachine {{ $labels.namespace }}/{{ $labels.name }} is kept by a hold, a pause or the global pause.
 
   - name: fivespot_machine_not_confirmed
     type: gauge
@@ -278,7 +278,7 @@ Lending:
     type: gauge
     labels: [namespace, name]
     leader: true
-    meaning: 1 for each ScheduledMachine with a Machine whose host is silent, and whose guard knows the deadline; the series exists only for that time.
+    meaning: 1 for each ScheduledMachine with a Machine whose host is unreachable, and whose guard knows the deadline; the series exists only for that time.
 
   - name: fivespot_capacity_late
     type: gauge
@@ -302,7 +302,7 @@ Lending:
   - name: fivespot_capacity_saved_replica_seconds_total
     type: counter
     labels: [namespace]
-    meaning: Time for which replicas of the active capacity did not exist, while it was not wanted.
+    meaning: Time for which replicas of the active capacity did not exist, while it was not desired.
 
   - name: fivespot_machine_ready_seconds_total
     type: counter
@@ -319,7 +319,7 @@ Lending:
   - name: fivespot_machine_activations_total
     type: counter
     labels: [namespace]
-    meaning: Periods for which a machine was wanted.
+    meaning: Periods for which a machine was desired.
 
   - name: fivespot_machine_late_starts_total
     type: counter
@@ -344,7 +344,7 @@ Lending:
   - name: fivespot_machine_silent_handbacks_total
     type: counter
     labels: [namespace]
-    meaning: The unconfirmed hand-backs of silent servers. The shares on time leave them out.
+    meaning: The unconfirmed hand-backs of unreachable servers. The shares on time leave them out.
 
   - name: fivespot_machine_late_handbacks_total
     type: counter
@@ -368,7 +368,7 @@ Schedules:
     labels: [namespace, kind]
     meaning: Changes of a schedule's verdict, counted once for each ScheduledMachine that follows it.
     panels:
-      - {title: "Flips, last 10 minutes", queries: {"{{kind}}": "sum by (kind) (increase($metric[10m]))"}}
+      - {title: "Transitions, last 10 minutes", queries: {"{{kind}}": "sum by (kind) (increase($metric[10m]))"}}
 
   - name: fivespot_scheduled_machines_unresolved
     type: gauge

@@ -73,7 +73,7 @@
 - alert: FivespotMachineHeldPastClose
   series: *outage
   quiet: [1, 41]
-  fires: {40: "ScheduledMachine team/held is kept by a hold, a pause or a stop."}
+  fires: {40: "ScheduledMachine team/held is kept by a hold, a pause or the global pause."}
   labels: {job: fivespot, namespace: team, name: held}
 
 - alert: FivespotNoLeader
@@ -127,7 +127,7 @@
     # Scraped without honor_labels.
     fivespot_machine_late{namespace="ours",exported_namespace="team",name="held",reason="HeldPastClose"}: _x5 1x10 stale
   quiet: [4, 19]
-  fires: {10: "ScheduledMachine team/slow is wanted and was not ready in time."}
+  fires: {10: "ScheduledMachine team/slow is desired and was not ready in time."}
   labels: {job: fivespot, namespace: team, name: slow}
 
 - alert: FivespotMachineNodeLost
@@ -160,7 +160,7 @@
 - alert: FivespotMachineHeldPastClose
   series: *late
   quiet: [4, 19]
-  fires: {5: "ScheduledMachine team/held is kept by a hold, a pause or a stop."}
+  fires: {5: "ScheduledMachine team/held is kept by a hold, a pause or the global pause."}
   labels: {job: fivespot, namespace: team, name: held}
 
 - alert: FivespotMachinesReplacedOften

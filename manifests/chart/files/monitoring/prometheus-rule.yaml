@@ -69,7 +69,7 @@ spec:
       labels:
         severity: warning
       annotations:
-        summary: An administrator's stop is still in force.
+        summary: The global pause is still in force.
         description: No schedule has created or deleted a machine for an hour.
         runbook: docs/operate/runbooks.md#fivespotstopped
     - alert: FivespotAdmissionPolicyMissing
@@ -109,7 +109,7 @@ spec:
         severity: warning
       annotations:
         summary: A machine does not become ready.
-        description: ScheduledMachine {{ $labels.namespace }}/{{ $labels.name }} is wanted and was not ready in time.
+        description: ScheduledMachine {{ $labels.namespace }}/{{ $labels.name }} is desired and was not ready in time.
         runbook: docs/operate/runbooks.md#fivespotmachinestartstuck
     - alert: FivespotMachineNodeLost
       expr: max by (job, namespace, name) (label_replace(max_over_time(fivespot_machine_late{reason="NodeLost"}[2m]) unless
@@ -141,7 +141,8 @@ spec:
         severity: warning
       annotations:
         summary: A machine is held past the close of its schedule.
-        description: ScheduledMachine {{ $labels.namespace }}/{{ $labels.name }} is kept by a hold, a pause or a stop.
+        description: ScheduledMachine {{ $labels.namespace }}/{{ $labels.name }} is kept by a hold, a pause or the global
+          pause.
         runbook: docs/operate/runbooks.md#fivespotmachineheldpastclose
     - alert: FivespotHandbackNotConfirmed
       expr: max by (job, namespace, name) (label_replace(max_over_time(fivespot_machine_not_confirmed{reason!="HostSilent"}[2m]),
