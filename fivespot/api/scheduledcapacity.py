@@ -125,12 +125,15 @@ class Capacity(ApiModel):
     inactive_value: Count | None = None
     """With scaleTargetRef: the number at all other times. The default is 0."""
     active_range: Range | None = None
-    """The autoscaler's range while the schedule is active. Replicas outside of it are moved to its nearer end."""
+    """The autoscaler's range while the schedule is active. Replicas outside of it are moved to its nearer end, because
+    the autoscaler does not enforce a lowered maximum. Keep min above 0 unless it knows the size of the group's
+    nodes."""
     inactive_range: Range | None = None
     """The autoscaler's range at all other times."""
     peaks: Annotated[list[Peak], Field(max_length=MAX_PEAKS)] | None = None
     """With scaleTargetRef: greater sizes. While the active capacity is desired, the greatest of it and the active peaks
-    counts; of ranges, the greatest min and the greatest max."""
+    counts; of ranges, the greatest min and the greatest max. A peak whose schedule gives no verdict keeps its last
+    one."""
 
 
 class CapacityOverride(OverrideEntry):
@@ -200,8 +203,8 @@ class ScheduledCapacitySpec(ApiModel):
     """True sets the inactive capacity, also during the global pause. The target still drains as it always does.
     """
     scale_target_ref: Annotated[ScaleTargetReference, _IMMUTABLE] | None = None
-    """An existing object to scale, as in a HorizontalPodAutoscaler. It stays as it is when the ScheduledCapacity is
-    deleted."""
+    """An existing object to scale, as in a HorizontalPodAutoscaler. It cannot be changed, and need not exist yet. It
+    keeps its size when the ScheduledCapacity is deleted, so set enabled to false first if it should shrink."""
     target: Annotated[TargetType, _IMMUTABLE] | None = None
     """The type of an object to create under the ScheduledCapacity's name, and to delete with it."""
     template: Annotated[dict[str, Any], preserve_unknown_fields()] | None = None

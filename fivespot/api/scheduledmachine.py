@@ -319,7 +319,8 @@ class ScheduledMachineSpec(ApiModel):
     """What follows an emergency reclaim."""
     kubeconfig_secret_ref: SecretKeyReference | None = None
     """The kubeconfig of the workload cluster; by default Secret <clusterName>-kubeconfig, key value. Used only where
-    the administrator has turned on access to workload clusters."""
+    the administrator has turned on access to workload clusters. It is refused if it has a plugin, an auth provider, a
+    file, a proxy, a password, impersonation or insecure-skip-tls-verify."""
     kata: KataReference | None = None
     """A containerd configuration for Kata Containers that the machine gets before its first start, with a KubeadmConfig
     or K0sWorkerConfig. Needs access to workload clusters."""

@@ -41,8 +41,8 @@ class MemberSpec(ScheduledMachineSpec):
     """The desired machine and the schedule that it follows."""
 
     cluster_name: Annotated[str, Field(min_length=1, max_length=63, pattern="^[A-Za-z0-9][A-Za-z0-9._-]*$")]
-    """Name of the Cluster API Cluster that the machines join. A change replaces all ScheduledMachines, each once it is
-    down."""
+    """Name of the Cluster API Cluster that the machines join. A change hands back all running machines, whatever
+    whenRemoved says. Each ScheduledMachine is then created again for the new Cluster."""
     host_id: Annotated[HostID | None, Field(alias="hostID")] = None
     """Must not be set, or all hosts would be one server. Give each entry of spec.hosts its own hostID."""
 

@@ -10,6 +10,7 @@ layout: combined
 namespaces: []
 
 # More managers, each with its own Deployments, accounts and Leases, as NAME: [NAMESPACE, ...]. Needs `namespaces`.
+# A schedule can be mirrored only among the namespaces of one manager.
 extraManagers: {}
 
 # The Deployment for ScheduledMachineSets and ScheduledCapacities, with an account of its own.
@@ -230,6 +231,7 @@ priorityClassName: ""
 topologyKeys: [kubernetes.io/hostname, topology.kubernetes.io/zone]
 nodeSelector: {}
 # As with Cluster API, so that the managers still run in a cluster whose workers are all scaled away.
+# A list of your own replaces this one, so repeat these entries in it.
 tolerations:
   - {key: node-role.kubernetes.io/control-plane, effect: NoSchedule}
   - {key: node-role.kubernetes.io/master, effect: NoSchedule}

@@ -355,7 +355,10 @@ spec:
                     maxItems: 16
                     minItems: 1
                   excludeSummaries:
-                    description: The event's SUMMARY contains none of these texts.
+                    description: 'The event''s SUMMARY contains none of these texts. Microsoft Exchange publishes
+                      a cancelled meeting with a summary that begins with Canceled: or Cancelled:, which still counts
+                      as a freeze unless activeDuring is true. To skip such meetings, list that word here, in the
+                      language of your feed.'
                     type: array
                     items:
                       type: string

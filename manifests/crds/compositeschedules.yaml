@@ -27,7 +27,7 @@ spec:
     schema:
       openAPIV3Schema:
         description: 'A schedule that combines other schedules of its namespace: all, any, none or at least some
-          of them.'
+          of them. A chain of references may be 8 long, and may reach 128 schedules.'
         type: object
         properties:
           apiVersion:

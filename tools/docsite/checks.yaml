@@ -15,6 +15,7 @@ takeover:
 manager:
   finds: >-
     Nobody renews the Lease, or the [global pause](../operate/operations.md#limits-and-the-global-pause) is set.
+    A manager that has neither a Deployment nor leader election leaves no trace, and is reported as down.
   codes: [ManagerDown, Stopped, UnknownManager]
 namespaces:
   finds: >-

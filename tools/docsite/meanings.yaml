@@ -70,7 +70,7 @@ reasons:
   DryRunFailed: A dry run got no answer, or an error of the server. It will be retried.
   DryRunPassed: The API server accepts all three objects.
   DryRunRefused: The API server refuses one of the three objects.
-  FinalizerCleanupTimeout: The deletion of the ScheduledMachine has outlasted its time limit.
+  FinalizerCleanupTimeout: The deletion of the ScheduledMachine has outlasted 10 minutes plus twice its `nodeDrainTimeout`.
   GracePeriodActive: The machine is no longer desired, and is kept until `status.nextCleanup`.
   Guarded: The Machine was created with the guard, which has not reported the server free yet.
   NoCleanUp: Nothing would reset the RemoteMachine's server after a lending, so no machine is created.
@@ -116,7 +116,7 @@ reasons:
   AgentStopped: The agent has reported no scan for 100 seconds. Comes with a Warning event.
   ArmingFailed: The agent's ConfigMap or label could not be written or removed. Comes with a Warning event.
   AwaitingAgent: The agent has not confirmed the list yet.
-  UnmatchableEntry: An entry of `killIfCommands` or `killIfArguments` cannot match; the others are in force. Comes with a Warning event.
+  UnmatchableEntry: An entry of `killIfCommands` or `killIfArguments` cannot match; the others are in force. A wildcard in `killIfArguments` is not reported. Comes with a Warning event.
   Watching: The agent looks for the listed programs.
   EmergencyReclaim: The Node has asked for an emergency reclaim, and the machine is being removed.
   EmergencyReclaimDisabledSchedule: The machine stays down after an emergency reclaim. Its spec is unchanged.
@@ -153,8 +153,8 @@ reasons:
   ScheduleInactive: The schedule does not want the machine.
   ScheduleReferenceUnresolved: "`spec.schedule` was changed to a schedule without a verdict; the machine will be removed."
   StatusActiveMissing: The schedule has no boolean `status.active`.
-  Stopped: An administrator has stopped all creations and deletions. The event is on the Lease.
-  Switched: "`killSwitch` or `enabled` was changed. The message names the field manager."
+  Stopped: An administrator has set the global pause, which stops all creations and deletions. The event is on the Lease.
+  Switched: "`killSwitch` or `enabled` was changed. The message names the field manager, and only the API server's audit log names the user."
   TemplateChanged: The spec was edited; the change applies to the next machine.
   UnknownFields: A template has a field that its kind does not have. The object is created without it.
   VersionInvalid: The Machine's Kubernetes version is incomplete, or missing where a provider needs one.
@@ -191,7 +191,7 @@ reasons:
   HostsRemoved: Members that are off the list were disabled.
   HostsSettled: Every host is in the desired state.
   ManyHostsRemoved: An edit removes or replaces more than a quarter of the hosts.
-  MemberEdited: The spec of a member was edited, and differs from the set's.
+  MemberEdited: The spec of a member was edited, and differs from the set's. The set overwrites the edit when it next changes that host.
   KeptForReclaim: The object is deleted, and stays while its reclaims or bookings protect a server that another ScheduledMachine refers to, or may be about to.
   WaitingForBooking: A host is not lent until its bookings have ended, because they belong to a ScheduledMachine that has other owners or another Cluster, or is being deleted.
   AddressShared: Another ScheduledMachine has the same address and port, and a different hostID, so no machine is created.
@@ -211,7 +211,7 @@ reasons:
   Forbidden: The kubeconfig's user may not list and watch Nodes.
   KataPending: The first machine waits for the copy of the source of `spec.kata`.
   KataUnsupported: The bootstrap kind cannot deliver a file, so the machine starts without it.
-  KubeconfigRefused: The kubeconfig is malformed or has expired, or names a plugin, a file or a proxy.
+  KubeconfigRefused: The kubeconfig is malformed or has expired, or has a setting that `spec.kubeconfigSecretRef` rules out, such as a plugin, a file or a proxy.
   NoAccess: The workload cluster cannot be read; see `ChildClusterReachable`.
   NoNodeYet: There is no Node, or it is leaving.
   NotAdmitted: The object is older than the rule that its author may read the kubeconfig.

@@ -71,7 +71,9 @@ class EventFilter(ApiModel):
     exclude_categories: Texts | None = None
     """The event has none of these CATEGORIES."""
     exclude_summaries: Texts | None = None
-    """The event's SUMMARY contains none of these texts."""
+    """The event's SUMMARY contains none of these texts. Microsoft Exchange publishes a cancelled meeting with a
+    summary that begins with Canceled: or Cancelled:, which still counts as a freeze unless activeDuring is true. To
+    skip such meetings, list that word here, in the language of your feed."""
 
 
 class FreezeWindow(Window):

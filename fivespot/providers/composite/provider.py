@@ -231,7 +231,10 @@ PROVIDER: Final = Provider(
     poll=math.inf,
     # kubectl knows `cs` as ComponentStatus.
     short_names=("composite",),
-    description="A schedule that combines other schedules of its namespace: all, any, none or at least some of them.",
+    description=(
+        "A schedule that combines other schedules of its namespace: all, any, none or at least some of them. A chain "
+        "of references may be 8 long, and may reach 128 schedules."
+    ),
     reads=(SCHEDULES,),
     conditions=(MEMBER_WARNINGS, INHERITED_WARNINGS),
 )

@@ -128,7 +128,10 @@ PROVIDER: Final = Provider(
     # Cluster API's MachineSets claim `ms` as well, and kubectl prefers them.
     short_names=("ms", "manual"),
     columns=(Column("Enabled", "boolean", ".spec.enabled"), Column("Base", "string", ".spec.base.name")),
-    description="A schedule that is decided by hand: a switch, or another schedule with overrides on top of it.",
+    description=(
+        "A schedule that is decided by hand: a switch, or another schedule with overrides on top of it. Prefer the "
+        "short name manual, because ms also means Cluster API's MachineSets."
+    ),
     reads=(SCHEDULES, MANUAL_SCHEDULES),
     conditions=(INHERITED_WARNINGS,),
 )

@@ -92,10 +92,12 @@ def prepare(**options: Unpack[_Options]) -> None:
     repository_key  the URL of another Release.key, if that one has expired
 
     For key_from, list the networks of k0smotron's nodes, or of its Pods if they are not masqueraded. Add your own
-    computer, or turn check_login off. List a host in keep_suspend before you prepare it.
+    computer, or turn check_login off. List a host in keep_suspend before you prepare it. If a repository's key has
+    expired, the keys of later versions are tried too.
 
     A run keeps the other keys of the user lending, and limits such as from=. To replace the cluster's key, wait until
-    no server is lent. Go on after the second line only if every host is prepared:
+    no server is lent, because the new key could not clean that server up. Go on after the second line only if every
+    host is prepared:
 
     \b
     ssh-keygen -t ed25519 -N '' -f new-key

@@ -28,7 +28,7 @@ spec:
     schema:
       openAPIV3Schema:
         description: 'A schedule that is decided by hand: a switch, or another schedule with overrides on top of
-          it.'
+          it. Prefer the short name manual, because ms also means Cluster API''s MachineSets.'
         type: object
         properties:
           apiVersion:

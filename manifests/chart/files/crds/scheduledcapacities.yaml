@@ -82,8 +82,9 @@ spec:
                 type: boolean
                 default: false
               scaleTargetRef:
-                description: An existing object to scale, as in a HorizontalPodAutoscaler. It stays as it is when
-                  the ScheduledCapacity is deleted.
+                description: An existing object to scale, as in a HorizontalPodAutoscaler. It cannot be changed,
+                  and need not exist yet. It keeps its size when the ScheduledCapacity is deleted, so set enabled
+                  to false first if it should shrink.
                 type: object
                 properties:
                   apiVersion:
@@ -163,7 +164,8 @@ spec:
                     minimum: 0
                   activeRange:
                     description: The autoscaler's range while the schedule is active. Replicas outside of it are
-                      moved to its nearer end.
+                      moved to its nearer end, because the autoscaler does not enforce a lowered maximum. Keep min
+                      above 0 unless it knows the size of the group's nodes.
                     type: object
                     properties:
                       min:
@@ -204,7 +206,8 @@ spec:
                       rule: self.min <= self.max
                   peaks:
                     description: 'With scaleTargetRef: greater sizes. While the active capacity is desired, the
-                      greatest of it and the active peaks counts; of ranges, the greatest min and the greatest max.'
+                      greatest of it and the active peaks counts; of ranges, the greatest min and the greatest max.
+                      A peak whose schedule gives no verdict keeps its last one.'
                     type: array
                     items:
                       description: A greater size for the times at which another schedule is active too.

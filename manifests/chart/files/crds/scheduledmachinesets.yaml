@@ -127,8 +127,9 @@ spec:
                         type: boolean
                         default: true
                       clusterName:
-                        description: Name of the Cluster API Cluster that the machines join. A change replaces all
-                          ScheduledMachines, each once it is down.
+                        description: Name of the Cluster API Cluster that the machines join. A change hands back
+                          all running machines, whatever whenRemoved says. Each ScheduledMachine is then created
+                          again for the new Cluster.
                         type: string
                         pattern: ^[A-Za-z0-9][A-Za-z0-9._-]*$
                         maxLength: 63
@@ -609,6 +610,8 @@ spec:
                       kubeconfigSecretRef:
                         description: The kubeconfig of the workload cluster; by default Secret <clusterName>-kubeconfig,
                           key value. Used only where the administrator has turned on access to workload clusters.
+                          It is refused if it has a plugin, an auth provider, a file, a proxy, a password, impersonation
+                          or insecure-skip-tls-verify.
                         type: object
                         properties:
                           name:
