@@ -86,7 +86,11 @@ def written_names() -> dict[str, dict[str, str]]:
         names.SET_KIND: [
             f"controllers/scheduledmachineset/{each}.py" for each in ("status", "notes", "reconciler", "events")
         ],
-        "ScheduledCapacity": ["controllers/scheduledcapacity/*.py", "contract/resolution.py"],
+        "ScheduledCapacity": [
+            "controllers/scheduledcapacity/*.py",
+            "contract/resolution.py",
+            "contract/verdict_status.py",
+        ],
         _ANY_SCHEDULE: ["providers/*.py", "providers/sdk/*.py", "verdicts/*.py"],
     }
     sources |= {kind: [f"providers/{module.split('.')[-2]}/*.py"] for kind, module in SHIPPED.items()}
