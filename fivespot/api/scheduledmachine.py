@@ -258,7 +258,7 @@ class ScheduledMachineSpec(ApiModel):
 
     schedule: ScheduleReference
     """The schedule that decides when the machine exists, in the same namespace. While it cannot be read, nothing
-    changes."""
+    changes. If you change it to a schedule that gives no verdict, the machine is removed."""
     enabled: bool = True
     """False removes the machine, after grace period and drain, whatever the schedule says."""
     cluster_name: Annotated[

@@ -91,7 +91,8 @@ spec:
                     properties:
                       schedule:
                         description: The schedule that decides when the machine exists, in the same namespace. While
-                          it cannot be read, nothing changes.
+                          it cannot be read, nothing changes. If you change it to a schedule that gives no verdict,
+                          the machine is removed.
                         type: object
                         properties:
                           apiVersion:
