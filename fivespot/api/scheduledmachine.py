@@ -258,7 +258,7 @@ class ScheduledMachineSpec(ApiModel):
 
     schedule: ScheduleReference
     """The schedule that decides when the machine exists, in the same namespace. While it cannot be read, nothing
-    changes."""
+    changes. If you change it to a schedule that gives no verdict, the machine is removed."""
     enabled: bool = True
     """False removes the machine, after grace period and drain, whatever the schedule says."""
     cluster_name: Annotated[
@@ -319,7 +319,8 @@ class ScheduledMachineSpec(ApiModel):
     """What follows an emergency reclaim."""
     kubeconfig_secret_ref: SecretKeyReference | None = None
     """The kubeconfig of the workload cluster; by default Secret <clusterName>-kubeconfig, key value. Used only where
-    the administrator has turned on access to workload clusters."""
+    the administrator has turned on access to workload clusters. It is refused if it has a plugin, an auth provider, a
+    file, a proxy, a password, impersonation or insecure-skip-tls-verify."""
     kata: KataReference | None = None
     """A containerd configuration for Kata Containers that the machine gets before its first start, with a KubeadmConfig
     or K0sWorkerConfig. Needs access to workload clusters."""

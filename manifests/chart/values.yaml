@@ -10,6 +10,7 @@ layout: combined
 namespaces: []
 
 # More managers, each with its own Deployments, accounts and Leases, as NAME: [NAMESPACE, ...]. Needs `namespaces`.
+# A schedule can be mirrored only among the namespaces of one manager.
 extraManagers: {}
 
 # The Deployment for ScheduledMachineSets and ScheduledCapacities, with an account of its own.
@@ -199,7 +200,8 @@ networkPolicy:
         matchLabels:
           kubernetes.io/metadata.name: monitoring
   uiFrom: []
-  # Unless this is empty, port 53 of 169.254.0.0/16 is allowed too. Add a DNS cache at any other address as an ipBlock.
+  # Unless this is empty, port 53 of 169.254.0.0/16 is allowed too. Add a DNS cache at any other address as an ipBlock,
+  # or no message leaves.
   dnsTo:
     - namespaceSelector:
         matchLabels:
@@ -230,6 +232,7 @@ priorityClassName: ""
 topologyKeys: [kubernetes.io/hostname, topology.kubernetes.io/zone]
 nodeSelector: {}
 # As with Cluster API, so that the managers still run in a cluster whose workers are all scaled away.
+# A list of your own replaces this one, so repeat these entries in it.
 tolerations:
   - {key: node-role.kubernetes.io/control-plane, effect: NoSchedule}
   - {key: node-role.kubernetes.io/master, effect: NoSchedule}
