@@ -95,9 +95,7 @@ class Member:
         self.attended = self.watched - self.arriving
         self.frozen, self.held = Spans.where(notes.frozen), self.when(lambda seen: seen.held)
         self.disabled = self.when(lambda seen: not seen.enabled)
-        # A deletion can be over in the instant in which it begins.
-        deleting = (span for span in notes.seen[name].spans() if span[2] and span[2].deleting)
-        self.deleting = Spans((begin, max(end, begin + 0.01)) for begin, end, _ in deleting)
+        self.deleting = self.even_for_an_instant(lambda seen: seen.deleting)
         self.free = self.attended - self.frozen
         self.broken = Spans.where(notes.broken[terms.side]) | self.when(lambda seen: seen.misspelt)
         self.doubtful = self.broken - (Spans.where(notes.certain[terms.side]) - self.when(lambda seen: seen.misspelt))
@@ -129,6 +127,11 @@ class Member:
 
     def when(self, test):
         return self.notes.when(self.name, lambda seen: seen.side == self.terms.side and test(seen))
+
+    def even_for_an_instant(self, test):
+        """The time in which a test held. A deletion or an edit can be over in the instant in which it begins."""
+        spans = self.notes.seen[self.name].spans()
+        return Spans((begin, max(end, begin + 0.01)) for begin, end, seen in spans if seen and test(seen))
 
     def stops(self, kind=None, *, own=False):
         """The time in which this ScheduledMachine is stopped, or else another one for the server that its spec has."""
@@ -334,7 +337,8 @@ class Member:
         # A deletion can get ahead of a pause of the same instant, also of one that follows the pause of a move.
         frozen = self.frozen.lasted(ROUNDING) - Spans((end, end + ROUNDING) for _, end in self.arriving)
         # B1.22: a changed reference that has never resolved asks for the removal.
-        gentle = self.closed | self.disabled | self.when(lambda seen: seen.misspelt)
+        gentle = self.closed | self.when(lambda seen: seen.misspelt)
+        gentle |= self.even_for_an_instant(lambda seen: seen.side == self.terms.side and not seen.enabled)
         # A schedule that fails keeps its last verdict (A8).
         gentle |= Spans((close, working.first(close)) for _, close in self.terms.windows) & self.broken
         for lending in self.lendings:

@@ -67,6 +67,7 @@ def test_a_new_leader_may_wait_for_a_silent_provider_before_a_hand_back_that_is_
 
 
 RARE_DAYS = {
+    270407648: "a host is taken off its list and put back in the same instant",
     530018: "a schedule reports its close late and fails again within the grace period",
     731016: "the second Machine of a window is booked while its schedule is missing",
 }
