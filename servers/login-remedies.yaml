@@ -7,25 +7,26 @@
   cause: sshd admits only certain users or groups.
   remedy: >-
     If the owner agrees, add the lines 'Match User lending', 'AllowUsers lending' and 'AllowGroups lending' above all
-    other Match blocks of sshd, also those in /etc/ssh/sshd_config.d, or else at the end of /etc/ssh/sshd_config. Then
-    reload sshd.
+    other Match blocks of sshd, also those in /etc/ssh/sshd_config.d. If there is none, put them at the end of
+    /etc/ssh/sshd_config. Then reload sshd.
 - signs: [authorizedkeysfile]
   cause: sshd looks for keys in a central place.
   remedy: >-
     If the owner agrees, add the lines 'Match User lending' and 'AuthorizedKeysFile .ssh/authorized_keys' above all
-    other Match blocks of sshd, also those in /etc/ssh/sshd_config.d, or else at the end of /etc/ssh/sshd_config. Then
-    reload sshd.
+    other Match blocks of sshd, also those in /etc/ssh/sshd_config.d. If there is none, put them at the end of
+    /etc/ssh/sshd_config. Then reload sshd.
 - signs: [not in PubkeyAcceptedAlgorithms]
   cause: sshd bans the key's type.
   remedy: >-
     If the owner agrees, add the lines 'Match User lending' and 'PubkeyAcceptedAlgorithms +ssh-ed25519' above all other
-    Match blocks of sshd, also those in /etc/ssh/sshd_config.d, or else at the end of /etc/ssh/sshd_config. Then reload
-    sshd.
+    Match blocks of sshd, also those in /etc/ssh/sshd_config.d. If there is none, put them at the end of
+    /etc/ssh/sshd_config. Then reload sshd.
 - signs: [authenticationmethods]
   cause: sshd asks for a second factor.
   remedy: >-
     If the owner agrees, add the lines 'Match User lending' and 'AuthenticationMethods publickey' above all other Match
-    blocks of sshd, also those in /etc/ssh/sshd_config.d, or else at the end of /etc/ssh/sshd_config. Then reload sshd.
+    blocks of sshd, also those in /etc/ssh/sshd_config.d. If there is none, put them at the end of /etc/ssh/sshd_config.
+    Then reload sshd.
 - signs: [UNPROTECTED PRIVATE KEY]
   cause: Others may read the key's file on your computer.
   remedy: Run 'chmod 600 lab-key' there.

@@ -250,7 +250,7 @@ ORDER: Final[tuple[Cause | Freeze, ...]] = (
         drain=Drain.WHOLE,
         blocks_server=False,
         by_schedule=False,
-        ends="The Cluster is gone.",
+        ends="The Cluster is gone. Until then, Cluster API itself skips each drain.",
     ),
     Cause(
         name="deletion of the ScheduledMachine",

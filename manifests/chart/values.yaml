@@ -200,8 +200,8 @@ networkPolicy:
         matchLabels:
           kubernetes.io/metadata.name: monitoring
   uiFrom: []
-  # Unless this is empty, port 53 of 169.254.0.0/16 is allowed too. Add a DNS cache at any other address as an ipBlock,
-  # or no message leaves.
+  # Where DNS queries may go. A cache in 169.254.0.0/16 is allowed too, unless the list is empty. Add a cache at any
+  # other address as an ipBlock, or no message leaves.
   dnsTo:
     - namespaceSelector:
         matchLabels:
