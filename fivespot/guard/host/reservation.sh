@@ -9,7 +9,13 @@ KUBELET_WAIT=90
 
 reserve_for_owner() {
     load_lending && await_kubelet || return 0
-    missing=$(print_missing_reservation) && [ -n "$missing" ] || return 0
+    if ! missing=$(print_missing_reservation); then
+        log "nothing is added for the owner, because the kubelet's configuration cannot be read; set system-reserved"
+        return 0
+    elif [ -z "$missing" ]; then
+        log "nothing is added for the owner, because the kubelet has reservations of its own"
+        return 0
+    fi
     if ! add_to_system_reserved "$missing"; then
         log "nothing is reserved for the owner, because $FLAGS_FILE has an unknown form; set system-reserved"
         return 0
@@ -47,7 +53,7 @@ print_missing_reservation() {
     folder=$(print_flag config-dir)
     {
         [ -z "$config" ] || cat "$ROOT$config" || echo "systemReserved: {unread}"
-        [ -z "$folder" ] || find "$ROOT$folder" -name '*.conf' -exec awk 1 {} +
+        [ -z "$folder" ] || find "$ROOT$folder" -name '*.conf' | sort | with_each_line awk 1
     } | awk -v system_flag="$(print_flag system-reserved)" -v kube_flag="$(print_flag kube-reserved)" \
         -v has_numa="$(print_flag reserved-memory)" '
         # Return the last entry NAME=VALUE of a list, or nothing.
@@ -69,13 +75,14 @@ print_missing_reservation() {
         FILENAME ~ /(pid_max|threads-max)$/ && (!all_pids || $1 < all_pids) { all_pids = $1 }
         $1 == "MemTotal:" { total = $2 }
         $1 == "MemAvailable:" { available = $2 }
-        /^[^ #]/ { section = $1 }
+        { sub(/\r$/, ""); sub(/(^| )#.*/, "") }
+        /^[^ ]/ { section = $1 }
         /reservedMemory/ { has_numa = 1 }
         # A map in one line is not read, so its entries could not be repeated.
         /(system|kube)Reserved"?: *[{] *($|[^ }])/ { unread = 1 }
         /^ +["a-z]/ { gsub(/[":\047]/, ""); entries[section] = entries[section] $1 "=" $2 "," }
         END {
-            if (unread) exit
+            if (unread) exit 1
             in_file = entries["systemReserved:"]
             in_force = system_flag != "" ? system_flag : in_file
             # The amounts for NUMA nodes have to add up to the others.

@@ -17,7 +17,8 @@ from pathlib import Path
 from typing import NamedTuple
 
 _TOOLS = (
-    "sh awk base64 cat cksum env find grep gzip install ln mkdir mkfifo mv od readlink rm rmdir sed stat touch tr xargs"
+    "sh awk base64 cat cksum env find grep gzip install ln mkdir mkfifo mv od readlink rm rmdir sed sort stat touch tr "
+    "xargs"
 )
 _STAND_IN = """
 call=$FIVESPOT_HOST_ROOT/calls/$$

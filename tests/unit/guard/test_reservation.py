@@ -62,6 +62,8 @@ def test_it_is_at_most_half_of_all(server: Server, limit: str) -> None:
         ("", 'kubeReserved:\n  pid: "100"\n', {"memory": OURS["memory"]}),
         ("", "systemReserved: {memory: 8Gi}\n", {}),
         ("--reserved-memory=0:memory=1Gi", "", {"pid": "4096"}),
+        ("", "# systemReserved: {memory: 8Gi}\n", OURS),
+        ("", "systemReserved:\r\n  memory: 8Gi  # Ana's\r\n", OURS | {"memory": "8Gi"}),
         # The flag replaces the whole map of the file.
         ("", "systemReserved:\n  memory: 8Gi\n", OURS | {"memory": "8Gi"}),
         ("", 'systemReserved:\n  cpu: "2"\nevictionHard:\n  memory.available: 1Gi\n', OURS | {"cpu": "2"}),
@@ -72,3 +74,10 @@ def test_it_is_at_most_half_of_all(server: Server, limit: str) -> None:
 )
 def test_no_reservation_is_changed_or_dropped(server: Server, flags: str, config: str, reserved: dict) -> None:
     assert join(server, flags=flags, config=config) == reserved
+    assert "the owner" in server.journal
+
+
+def test_the_last_drop_in_decides(server: Server) -> None:
+    for number in (50, 90, 10, 70, 30):
+        server.write(f"etc/kubelet.d/{number}.conf", f"systemReserved:\n  memory: {number}Gi\n")
+    assert join(server, flags="--config-dir=/etc/kubelet.d") == OURS | {"memory": "90Gi"}
