@@ -47,7 +47,7 @@ class Target(NamedTuple):
 
     :param cluster: ``namespace/name/uid`` of the Cluster. Without the uid, two clusters named ``prod`` would be one.
     :param host_id: ``spec.hostID``, or "".
-    :param name: of the ScheduledMachine.
+    :param name: of the ScheduledMachine, or in a rehearsal that of the original.
     :param endpoint: the server's address and port, or "" if the provider chooses the server.
     """
 

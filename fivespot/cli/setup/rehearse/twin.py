@@ -20,7 +20,6 @@ from fivespot.runtime.objects import rfc3339
 Json = dict[str, Any]
 
 TAINT: Final = {"key": f"rehearsal.{names.GROUP}/only", "effect": "NoSchedule"}
-_SUFFIX: Final = "-rehearsal"
 _DRAIN: Final = "1m"
 """No Job runs on the Node. The original's drain could take up the whole rehearsal, because it is planned ahead."""
 _KEPT_OF_HANDBACK: Final = ("reserve", "announce", "enforceOnHost")
@@ -45,11 +44,11 @@ class Run(NamedTuple):
 
 def twin_key(original: Key) -> Key:
     """Name the twin and its schedule. The name is the same in every run, so that a server has one twin at most."""
-    name, room = original.name, names.MAX_NAME_LENGTH - len(_SUFFIX)
+    name, room = original.name, names.MAX_NAME_LENGTH - len(names.REHEARSAL_SUFFIX)
     if len(name) > room:
         digest = hashlib.sha256(name.encode()).hexdigest()[:8]
         name = f"{name[: room - len(digest)]}{digest}"
-    return Key(original.namespace, name + _SUFFIX)
+    return Key(original.namespace, name + names.REHEARSAL_SUFFIX)
 
 
 def twin_of(original: Object, run: Run) -> Json:

@@ -113,10 +113,11 @@ def _target(body: Mapping[str, Any], cluster_uid: str) -> Target:
     infrastructure = spec["infrastructureSpec"]
     remote = _decoded(infrastructure["spec"]) if infrastructure["kind"] == REMOTE_MACHINE else {}
     server = server_at(None, remote.get("address"), remote.get("port"))
+    is_rehearsal = names.LABEL_REHEARSAL in (metadata.get("labels") or {})
     return Target(
         cluster=f"{metadata['namespace']}/{spec['clusterName']}/{cluster_uid}",
         host_id=spec.get("hostID") or "",
-        name=metadata["name"],
+        name=metadata["name"].removesuffix(names.REHEARSAL_SUFFIX if is_rehearsal else ""),
         endpoint=server.endpoint if server else "",
     )
 

@@ -149,6 +149,22 @@ def test_a_worker_gets_the_script_and_one_call_of_it_for_its_cluster_and_host(ki
     assert remote["cleanUpCommands"] == [clean_up_command(target)]
 
 
+@pytest.mark.parametrize(("labels", "name"), [({}, "desk-rehearsal"), ({"5spot.finos.org/rehearsal": "1"}, "desk")])
+def test_a_rehearsal_names_the_host_as_its_original_does(labels, name):
+    kinds = {
+        "bootstrapSpec": {"apiVersion": "bootstrap.cluster.x-k8s.io/v1beta2", "kind": "KubeadmConfig", "spec": {}},
+        "infrastructureSpec": {
+            "apiVersion": "infrastructure.cluster.x-k8s.io/v1beta2",
+            "kind": "RemoteMachine",
+            "spec": {},
+        },
+    }
+    body = machine("desk-rehearsal", "lab", **kinds)
+    body["metadata"] |= {"uid": "uid", "labels": labels}
+    remote = build_embedded(body, "infrastructureSpec", cluster_uid="0d2b")["spec"]
+    assert remote["cleanUpCommands"] == [clean_up_command(Target("lab/prod/0d2b", name=name))]
+
+
 @pytest.mark.parametrize(
     "remote", [{"cleanUpCommands": []}, {"cleanUpCommands": ["mine"]}, {"pool": "desks"}, {"provisionJob": {}}], ids=str
 )
