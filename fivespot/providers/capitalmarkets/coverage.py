@@ -33,6 +33,7 @@ WARNING: Final = timedelta(days=60)
 """Time before the horizon from which condition CalendarEnding or CalendarProvisional is True."""
 
 _MAX_EXTENSION: Final = timedelta(days=731)
+_BY_HAND: Final = "list the hours of the date in specialSessions"
 _RETRY: Final = 3600.0
 _REMEDY: Final = (
     "remove spec.afterHorizon to go on with the usual week, upgrade fivespot, or mount newer data with --exchange-data"
@@ -113,6 +114,8 @@ class Coverage:
                         yield f'{field} ("{day}") has no effect: {exchange.code} is closed at that time'
                     elif all(time <= start if field == "earlyCloses" else time >= end for start, end in hours):
                         yield f'{field} ("{day}") closes the whole day: {WHOLE_DAY}'
+                    elif field == "lateOpens" and exchange.hours(day) and time > self._evening_open(day):
+                        yield f'{field} ("{day}") closes that whole trade date: to delay only the evening, {_BY_HAND}'
 
     def _missing_holidays(self) -> Iterator[str]:
         """Yield a warning for each year of which extendUntil opens a part without any holiday in the spec."""
@@ -132,8 +135,12 @@ class Coverage:
 
     def _hours(self, day: date) -> Hours:
         """Return the exchange's hours on a date, with the evening that belongs to the next trade date."""
-        evening = [(start + DAY, DAY) for start, _ in self.exchange.hours(day + timedelta(1)) if start < 0]
-        return (*self.exchange.hours(day), *evening)
+        evening = self._evening_open(day)
+        return (*self.exchange.hours(day), *([(evening, DAY)] if evening < DAY else []))
+
+    def _evening_open(self, day: date) -> int:
+        """Return the time of a date at which the next trade date opens; the end of the date if that is later."""
+        return min([DAY, *(start + DAY for start, _ in self.exchange.hours(day + timedelta(1)))])
 
     def evaluate(self, at: datetime) -> Evaluation:
         """Return the state at an instant, without any change beyond the end of the verdicts.

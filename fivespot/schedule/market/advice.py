@@ -43,7 +43,7 @@ def displaced_dates(calendar: MarketCalendar, regular: MarketPattern) -> list[da
     found = []
     for day, pieces in sorted(_special_hours(calendar).items()):
         special, usual = merge(clip(pieces, 0, DAY)), _open_times(regular, day_of(day))
-        adds = any(subtract(piece, usual) for piece in special)
+        adds = any(subtract(piece, usual) for piece in pieces)
         drops = any(subtract(piece, special) for piece in usual)
         if adds and drops:
             found.append(day)

@@ -283,6 +283,8 @@ OVERNIGHT = {"timezone": "America/Chicago", "sessions": [{"days": ["sun-thu"], "
         ({"exchange": "XNYS"}, [("2027-02-10", "11:00", "13:00")], False),
         ({"exchange": "XNYS"}, [("2027-02-13", "10:00", "12:00")], False),
         ({"exchange": "XNYS"}, [("2027-01-13", "18:00", "20:00")], False),
+        ({"exchange": "CMES"}, [("2027-02-10", "17:00", "16:30")], True),
+        ({"exchange": "CMES"}, [("2027-02-10", "00:00", "16:00"), ("2027-02-10", "17:00", "16:30")], False),
     ],
     ids=[
         "an evening",
@@ -295,6 +297,8 @@ OVERNIGHT = {"timezone": "America/Chicago", "sessions": [{"days": ["sun-thu"], "
         "a short day",
         "a Saturday",
         "past",
+        "written as a trade date",
+        "overnight, with the morning",
     ],
 )
 def test_a_special_session_that_adds_and_drops_hours_is_named(tmp_path, spec, sessions, noted):

@@ -70,7 +70,7 @@ async def check_verdicts(installation: Installation, result: CheckResult) -> Non
                 "VerdictDiffers",
                 f"{schedule} {difference}",
                 "Its machines follow as soon as the manager has that release. Check that it does what you mean. Until "
-                "then, an exchange has the manager's hours here, and the changelog has the new ones:",
+                "then, this draws an exchange from the manager's data, and the changelog says what changes in that:",
                 f"fivespot timeline {schedule}",
             )
     result.summary = f"release {__version__} decides {count(compared, 'schedule')} as the manager does"

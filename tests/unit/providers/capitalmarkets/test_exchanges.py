@@ -192,6 +192,11 @@ def test_own_closures_are_trade_dates_and_spare_the_next_evening(
     assert market("CMES", **spec).advice() == []
 
 
+@pytest.mark.parametrize(("day", "warnings"), [("2027-02-22", 1), ("2027-02-21", 0)], ids=["Monday", "Sunday"])
+def test_a_late_open_in_the_evening_that_takes_a_whole_trade_date_is_pointed_out(day: str, warnings: int) -> None:
+    assert len(market("CMES", lateOpens=[{"date": day, "open": "19:00"}]).advice()) == warnings
+
+
 def test_a_holiday_on_the_eve_of_a_trade_date_is_pointed_out() -> None:
     [advice] = market("CMES", holidays=["2027-02-07"]).advice()
     assert '"2027-02-07") has no effect' in advice
