@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import re
 from pathlib import Path
-from textwrap import indent
+from textwrap import dedent, indent
 
 from e2e.newcomer import NAMESPACE, Newcomer, block_with
 from e2e.office import Office, office_of
@@ -62,7 +62,7 @@ def upgrade_on_flannel(cluster: HostCluster, scratch: Path, images: Path, previo
 
 def _lab_for_roll_back() -> str:
     """Return today's ``lab.yaml`` after the steps under "Rolling back" in the changelog."""
-    clean_up = block_with("--skip-phases", DOCS / "reference/cluster-api.md")
+    clean_up = dedent(block_with("--skip-phases", DOCS.parent / "CHANGELOG.md")).rstrip(" ")
     reservation = '- {name: system-reserved, value: "memory=2Gi,pid=4096"}\n'
     return _add_below(_add_below(LAB, "sshKeyRef", clean_up), "fail-swap-on", reservation)
 
