@@ -11,6 +11,8 @@ from datetime import UTC, datetime, timedelta
 from functools import partial
 from pathlib import Path
 
+import yaml
+
 from controlplane.credentials import SERVICE_ADDRESS
 from fivespot import __version__
 from fivespot.controllers.workload.admission import TAKES_EFFECT
@@ -26,7 +28,7 @@ from testhosts.cluster import CLUSTER
 from testhosts.programs import unavailable
 
 from .cluster import Facts, forbidden, steps
-from .flannel_upgrade import upgrade_on_flannel
+from .flannel_upgrade import clean_up_for_roll_back, upgrade_on_flannel
 from .helm_release import REPOSITORY, helm_upgrade, import_image, ready_pods
 from .lent_host import MACHINE, LentHost, until
 
@@ -92,9 +94,11 @@ def _play(cluster: HostCluster, old_charts: dict[str, Path]) -> Facts:
     yield f"Upgrade to {_PREVIOUS}", _change_release(cluster, lent, _PREVIOUS, old_charts[_PREVIOUS])
     _turn_messages_on(cluster, old_charts[_PREVIOUS])
     yield from _turn_guard_on(lent)
+    lent.set_clean_up(None)
     yield from _change_release_in_guarded_night(cluster, lent, __version__)
     yield from _send_test_message(cluster)
     yield from _reclaim_by_agent(cluster, lent)
+    lent.set_clean_up(yaml.safe_load(clean_up_for_roll_back())["cleanUpCommands"])
     yield from _change_release_in_guarded_night(cluster, lent, _PREVIOUS)
     _change_release(cluster, lent, __version__)
     assert not _refused(cluster), _refused(cluster)

@@ -60,11 +60,15 @@ def upgrade_on_flannel(cluster: HostCluster, scratch: Path, images: Path, previo
         yield "The owner's /var/lib/etcd", "it outlasts the hand-backs of both releases"
 
 
+def clean_up_for_roll_back() -> str:
+    """Return the list that the changelog has for a roll-back, as YAML."""
+    return dedent(block_with("--skip-phases", DOCS.parent / "CHANGELOG.md")).rstrip(" ")
+
+
 def _lab_for_roll_back() -> str:
     """Return today's ``lab.yaml`` after the steps under "Rolling back" in the changelog."""
-    clean_up = dedent(block_with("--skip-phases", DOCS.parent / "CHANGELOG.md")).rstrip(" ")
     reservation = '- {name: system-reserved, value: "memory=2Gi,pid=4096"}\n'
-    return _add_below(_add_below(LAB, "sshKeyRef", clean_up), "fail-swap-on", reservation)
+    return _add_below(_add_below(LAB, "sshKeyRef", clean_up_for_roll_back()), "fail-swap-on", reservation)
 
 
 def _add_below(text: str, word: str, lines: str) -> str:

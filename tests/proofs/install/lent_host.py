@@ -20,6 +20,8 @@ _NAME = "lab"
 """Of the set and of its schedule."""
 _SCHEDULE = {"apiVersion": SCHEDULES, "kind": "ManualSchedule"}
 _SET = {"apiVersion": "5spot.finos.org/v1alpha1", "kind": "ScheduledMachineSet"}
+_FORMER_CLEAN_UP = ["kubeadm reset --force"]
+"""Early releases had no default."""
 
 until = partial(eventually, timeout=180, poll=1)
 
@@ -46,12 +48,17 @@ class LentHost:
             killIfCommands=[PROGRAM],
             kubeconfigSecretRef={"name": kubeconfig_secret},
         )
+        member["spec"]["infrastructureSpec"]["spec"]["cleanUpCommands"] = _FORMER_CLEAN_UP
         spec = {"template": {"spec": member["spec"]}, "hosts": [{"name": self.host.name}]}
         self._api.create({**_SET, "metadata": metadata, "spec": spec})
         until(lambda: self._api.list(names.API_VERSION, names.KIND, NAMESPACE), what="the set makes its member")
 
     def turn_guard_on(self) -> None:
         template = {"spec": {"handback": {"enforceOnHost": True}}}
+        self._api.patch(*_SET.values(), _NAME, NAMESPACE, {"spec": {"template": template}})
+
+    def set_clean_up(self, commands: list[str] | None) -> None:
+        template = {"spec": {"infrastructureSpec": {"spec": {"cleanUpCommands": commands}}}}
         self._api.patch(*_SET.values(), _NAME, NAMESPACE, {"spec": {"template": template}})
 
     def lend(self) -> None:
