@@ -126,7 +126,7 @@ MARKET: dict[str, tuple[Json, str]] = {
     ),
     "holiday of an exchange on a Saturday": (
         {"exchange": "XNYS", "holidays": [SATURDAY]},
-        'holidays ("2027-01-02") has no effect: it is a sat, on which XNYS is closed',
+        'holidays ("2027-01-02") has no effect: it is a sat, which is no trade date of XNYS',
     ),
     "holiday of an exchange twice": ({"exchange": "XNYS", "holidays": [MONDAY, MONDAY]}, "the date is there twice"),
     "early close of an exchange on a holiday": (
