@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from fivespot.cli.setup.demo.pool import POOLS
 from fivespot.contract.reclaim import ANNOTATION_EMERGENCY, ANNOTATION_RECLAIM, Emergency, Reclaim
+from fivespot.runtime.objects import rfc3339
 
 from . import Json
 from .course import CAPACITIES, SETS, Course, at, lab
@@ -11,13 +12,15 @@ from .stored import SCHEDULED_MACHINES, read_stored
 
 
 class Fleet(Course):
-    """Holds, reclaims, kill switches and histories."""
+    """Holds, reclaims, kill switches and histories, and a pool with a peak and an override."""
 
     def bodies(self, member: Json) -> list[Json]:
         target = {"apiVersion": POOLS.api_version, "kind": POOLS.kind, "name": "lab"}
+        capacity = {"activeValue": 3, "peaks": [{"schedule": member["schedule"], "value": 5}]}
+        override = {"name": "off", "active": False, "from": rfc3339(at("02:00")), "until": rfc3339(at("02:30"))}
         return [
             lab(POOLS, replicas=0),
-            lab(CAPACITIES, schedule=member["schedule"], scaleTargetRef=target, capacity={"activeValue": 3}),
+            lab(CAPACITIES, schedule=member["schedule"], scaleTargetRef=target, capacity=capacity, overrides=[override]),
             lab(SETS, template={"spec": member}, hosts=[{"name": name} for name in ("lent", *_stops())]),
         ]
 
