@@ -3,9 +3,6 @@
 
 # By the reason for which no program and no stored object is harmed.
 harmless:
-  These rules refuse only objects with capacity.peaks, which no earlier release stored:
-    - "ScheduledCapacity has the rule 6574148c has(self.scaleTargetRef) || !has(self.capaci"
-    - "ScheduledCapacity has the rule fb8e28fe !has(self.peaks) || self.peaks.all(peak, has"
   A corrected result, since the next change is that of the base and not the start of a distant override:
     - "ManualSchedule stored/build-farm has next 2026-01-06T18:00:00Z, not 2027-04-05T06:00:00Z"
 
