@@ -56,7 +56,7 @@ def docker(_: Budget) -> Result:
             outcome = outcome_of("beside Docker", server, partial(_play_nights, lab, server), _LOGS)
         if outcome.failure:
             say_to_stderr(f"the logs are in {plane.copy_logs(_LOGS / 'cluster').parent}")
-    facts = [("Seconds", f"{time.monotonic() - began:.0f}"), ("The guard's journal", "; ".join(outcome.findings))]
+    facts = [("Seconds", f"{time.monotonic() - began:.0f}"), ("The clean-up's journal", "; ".join(outcome.findings))]
     return Result(facts, [outcome.failure] if outcome.failure else [])
 
 
@@ -78,7 +78,7 @@ def _play_nights(lab: Office, server: Server) -> list[str]:
         assert lab.colleague_fetches(_PUBLISHED_PORT) == "docker", "the port that Docker publishes is dead"
         fetched = server.run(f"docker exec mine busybox timeout 20 busybox wget -qO- http://{BALANCER}/")
         assert fetched == "wiki\n", "the owner's container does not reach the LoadBalancer address"
-    journal = server.run("journalctl --unit=fivespot-guard --output=cat").splitlines()
+    journal = server.run("journalctl --identifier=fivespot-host --output=cat").splitlines()
     removals = [line.removeprefix("fivespot-host: ") for line in journal if ": removed " in line]
     assert sum("cni0" in line for line in removals) == _NIGHTS, journal
     return list(dict.fromkeys(removals))
