@@ -140,7 +140,7 @@ show_leftovers() {
     elif has_join_files && ! is_root; then
         echo "The provider's reset may not have come yet. To find out, run: sudo $COMMAND_LINK status"
     elif recall network-left; then
-        echo "A part of the cluster's network may stay until the next boot. As root, to see why: journalctl -u fivespot-guard"
+        echo "A part of the cluster's network may stay until the next boot. As root, to see why: journalctl | grep fivespot-host"
     fi
 }
 
