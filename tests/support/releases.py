@@ -22,12 +22,14 @@ def source_of(commit: str, scratch: Path) -> Path:
     return source
 
 
+def guarded_bootstrap(release):
+    """Return the spec of a K0sWorkerConfig with a release's guard."""
+    return json.loads((RECORDS / release / "guarded.json").read_text())["K0sWorkerConfig stored/lent"]["spec"]
+
+
 def guard_files(release):
     """Return the text of the files of a release's guard by their names."""
-    objects = json.loads((RECORDS / release / "guarded.json").read_text())
-    return {
-        Path(file["path"]).name: file["content"] for file in objects["K0sWorkerConfig stored/lent"]["spec"]["files"]
-    }
+    return {Path(file["path"]).name: file["content"] for file in guarded_bootstrap(release)["files"]}
 
 
 def preparation_script(release):

@@ -2,14 +2,16 @@
 
 from __future__ import annotations
 
+import re
+
 import pytest
 
-from support.releases import GUARDED_RELEASES, guard_files
+from support.releases import GUARDED_RELEASES, guarded_bootstrap
 from support.sweeps import ends_then_long
 
 from . import calico
 from .network import Network
-from .server import EVENING, HOUR, K0S, SUBNET_FILE, Server
+from .server import EVENING, HOUR, K0S, PROD, SUBNET_FILE, Server
 
 pytestmark = [pytest.mark.contract("B19.8"), pytest.mark.parametrize("server", [K0S], indirect=True)]
 
@@ -19,10 +21,14 @@ NEXT_NIGHT = {"lending": "b2", "window": EVENING + 24 * HOUR}
 @pytest.fixture(params=ends_then_long(GUARDED_RELEASES))
 def cluster(request: pytest.FixtureRequest, server: Server) -> set[int]:
     """The processes of a lending under the earlier guard."""
-    for name, content in guard_files(request.param).items():
-        server.write(f"/run/fivespot-delivery/{name}", content)
-    arm = f"sh /run/fivespot-delivery/fivespot-host arm k0s a1 {EVENING} {EVENING + 90}"
-    assert server.run(f"{arm} && join-cluster && sh /usr/local/lib/fivespot-host/fivespot-host verify a1").code == 0
+    spec = guarded_bootstrap(request.param)
+    for file in spec["files"]:
+        server.write(file["path"], file["content"])
+    script = "\n".join([*spec["preStartCommands"], "join-cluster", *spec["postStartCommands"]])
+    lending, window, stop_at = re.search(r"\b([0-9a-f]{16}) \D*(\d{10}) \D*(\d{10})\b", script).groups()
+    for recorded, own in ((lending, "a1"), (window, EVENING), (stop_at, EVENING + 90)):
+        script = script.replace(recorded, str(own))
+    assert server.run(re.sub(r"cluster=\S+", f"cluster={PROD.cluster}", script)).code == 0
     return {server.kubelet, *server.start_container()}
 
 
@@ -38,6 +44,7 @@ def test_it_finishes_its_night_although_a_newer_guard_is_delivered(server: Serve
 @pytest.mark.usefixtures("cluster")
 def test_its_leftover_is_reset_by_the_next_join(server: Server) -> None:
     server.command("take-back")
+    server.skip_the_day()
     assert server.lend(**NEXT_NIGHT) == server.processes.keys()
     assert server.resets == 1
 
@@ -49,6 +56,7 @@ def test_the_network_that_it_leaves_after_a_reset_is_cleared_by_the_next_join(se
     server.write(SUBNET_FILE)
     server.command("take-back")
     server.reset()
+    server.skip_the_day()
     server.lend(**NEXT_NIGHT)
     assert not server.has(SUBNET_FILE)
 
@@ -64,5 +72,6 @@ def test_the_calico_of_its_night_is_cleared_by_the_next_join(server: Server, net
     # k0s's reset removes these two, and an operator's clean-up may.
     server.run(f"rm .{calico.TOKEN} .{calico.CONFIGURATION}")
     server.wait(10)
+    server.skip_the_day()
     server.lend(**NEXT_NIGHT)
     assert calico.traces(server, network) == before
