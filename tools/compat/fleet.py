@@ -20,7 +20,9 @@ class Fleet(Course):
         override = {"name": "off", "active": False, "from": rfc3339(at("02:00")), "until": rfc3339(at("02:30"))}
         return [
             lab(POOLS, replicas=0),
-            lab(CAPACITIES, schedule=member["schedule"], scaleTargetRef=target, capacity=capacity, overrides=[override]),
+            lab(
+                CAPACITIES, schedule=member["schedule"], scaleTargetRef=target, capacity=capacity, overrides=[override]
+            ),
             lab(SETS, template={"spec": member}, hosts=[{"name": name} for name in ("lent", *_stops())]),
         ]
 

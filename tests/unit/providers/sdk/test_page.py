@@ -89,16 +89,15 @@ async def test_the_rooms_share_one_request(monkeypatch) -> None:
     assert ([each.state("Ready")[1] for each in rooms], len(requests)) == (["Active", "Inactive", "NoSuchRoom"], 1)
 
 
-async def test_a_decision_that_asks_its_source_itself_gets_a_verdict(monkeypatch) -> None:
+async def test_the_example_of_the_last_release_gets_a_verdict_from_its_source(monkeypatch) -> None:
     async def length(request: web.Request) -> web.Response:
         return web.json_response({"length": 140})
 
-    provider, spaces = _run(RELEASED["pages/busy.py"], "BUSY")
+    provider, _ = _run(RELEASED["pages/busy.py"], "BUSY")
     async with RawTestServer(length) as service, EmbeddedCluster() as cluster:
         monkeypatch.setenv("QUEUE_URL", str(service.make_url("/")))
-        await cluster.namespace(spaces["HOME"])
         await cluster.install(provider.definition())
-        await cluster.client.apply(SECRETS, Key(spaces["HOME"], "queue-token"), {"stringData": {"token": "made-up"}})
+        await cluster.client.apply(SECRETS, Key("default", "queue-token"), {"stringData": {"token": "made-up"}})
         builds = in_memory(cluster).of(provider.resource, "builds")
         builds.add({"queue": "linux"})
         async with cluster.manager(partial(build_controller, provider)):
