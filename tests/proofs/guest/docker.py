@@ -79,6 +79,6 @@ def _play_nights(lab: Office, server: Server) -> list[str]:
         fetched = server.run(f"docker exec mine busybox timeout 20 busybox wget -qO- http://{BALANCER}/")
         assert fetched == "wiki\n", "the owner's container does not reach the LoadBalancer address"
     journal = server.run("journalctl --identifier=fivespot-host --output=cat").splitlines()
-    removals = [line.removeprefix("fivespot-host: ") for line in journal if ": removed " in line]
+    removals = [line for line in journal if line.startswith("removed ")]
     assert sum("cni0" in line for line in removals) == _NIGHTS, journal
     return list(dict.fromkeys(removals))
