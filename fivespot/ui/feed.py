@@ -21,7 +21,7 @@ from fivespot.ui.rows.model import USUAL
 TOMBSTONES: Final = 1000
 """Deletions that are remembered. A reader that has missed more starts over."""
 _SEEN: Final = 32
-"""Beginnings and ends of errors, lateness, holds and overrides that are remembered of a row."""
+"""Beginnings and ends of errors, unready nodes, holds and overrides that are remembered of a row."""
 _LOGIN_PREFIX: Final = re.compile(r"^(?!system:).*[:#]")
 
 

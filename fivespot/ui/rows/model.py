@@ -185,7 +185,8 @@ class MachineRow(_Row, frozen=True, tag="machine"):
         problem = next((each for each in self.shown if each.code == Code.LATE), None)
         if self.word == Word.UNREACHABLE or (problem is None and self.state == "error"):
             problem = next(iter(self.shown), None)
-        if problem is not None:
+        # The history alone tells of a late hand-back: a guard's receipt may yet show that it was in time.
+        if problem is not None and problem.kind != "late":
             return problem.look, problem.label
         return ("held", "") if self.held else USUAL
 

@@ -67,7 +67,7 @@ def test_an_emergency_is_drawn_as_a_drain_and_a_reclaim() -> None:
     assert "java" in row.reclaim
 
 
-def test_errors_lateness_and_holds_that_are_over_are_remembered_within_a_bound() -> None:
+def test_errors_unready_nodes_and_holds_that_are_over_are_remembered_within_a_bound() -> None:
     lost = {"phase": "Active", "conditions": [{"type": "Late", "status": "True", "reason": "NodeLost"}]}
     held = {"phase": "Active", "conditions": [{"type": "Paused", "status": "True"}]}
     statuses = [{"phase": "Pending"}, {"phase": "Error"}, {"phase": "Error", "message": "again"}, lost, held, {}]
