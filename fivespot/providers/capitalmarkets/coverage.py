@@ -19,7 +19,7 @@ from fivespot.schedule.civil import day_of
 from fivespot.schedule.fields import within
 from fivespot.schedule.grammar import DAY, DAYS
 from fivespot.schedule.market import MarketCalendar, MarketTimeline
-from fivespot.schedule.market.advice import WHOLE_DAY
+from fivespot.schedule.market.advice import WHOLE_DAY, special_hours
 from fivespot.schedule.market.catalog import Catalog
 from fivespot.schedule.market.exchange import Exchange, Hours
 from fivespot.schedule.market.overlay import OverlayPattern
@@ -70,7 +70,8 @@ class Coverage:
         self._endless = endless
         self.exchange = self._with_provisional_holidays(exchange)
         self._last_listed_date = max(self.last, self.exchange.last)
-        self.timeline = MarketTimeline(own, self.pattern(own), resumable=True)
+        self._pattern = self.pattern(own)
+        self.timeline = MarketTimeline(own, self._pattern, resumable=True)
         self._start = self._instant(exchange.first, 0)
         ends = self._compute_horizon()
         reached = own.enabled and (own.valid_until is None or own.valid_until > ends)
@@ -100,11 +101,13 @@ class Coverage:
         yield from self._missing_holidays()
         if own.sessions:
             return
+        yield from self._dropped_evenings()
         for day in sorted(own.holidays):
             # A holiday that the data has too is not reported: the data may have caught up with the spec.
             if exchange.first <= day <= last and not (exchange.usual(day) or exchange.hours(day)):
                 why = f"it is a {DAYS[day.weekday()]}, which is no trade date of {exchange.code}"
                 yield f'holidays ("{day}") has no effect: {why}'
+        evening_open = self._pattern.evening_open
         for field, entries in (("earlyCloses", own.closes_on()), ("lateOpens", own.opens_on())):
             for day, time in entries.items():
                 if exchange.first <= day <= last and day not in own.holidays:
@@ -114,7 +117,7 @@ class Coverage:
                         yield f'{field} ("{day}") has no effect: {exchange.code} is closed at that time'
                     elif all(time <= start if field == "earlyCloses" else time >= end for start, end in hours):
                         yield f'{field} ("{day}") closes the whole day: {WHOLE_DAY}'
-                    elif field == "lateOpens" and exchange.hours(day) and time > self._evening_open(day):
+                    elif field == "lateOpens" and exchange.hours(day) and time > evening_open(day_of(day)):
                         yield f'{field} ("{day}") closes that whole trade date: to delay only the evening, {_BY_HAND}'
 
     def _missing_holidays(self) -> Iterator[str]:
@@ -133,14 +136,21 @@ class Coverage:
                 remedy += f", such as {days[0]} ({expected.names[days[0]]}), or remove {needless} for provisional ones"
             yield f"extendUntil opens {data.code} from {first} to {last} without any holiday: {remedy}"
 
+    def _dropped_evenings(self) -> Iterator[str]:
+        """Yield a warning for each date whose special sessions leave out the beginning of the next trade date."""
+        for day, pieces in sorted(special_hours(self._own).items()):
+            evening = self._pattern.evening_open(day_of(day))
+            is_dropped = evening < DAY and all(end <= evening for _, end in pieces)
+            if is_dropped and day + timedelta(1) not in self._own.holidays:
+                yield (
+                    f'specialSessions ("{day}") also close the evening, on which the next trade date begins: list that '
+                    "evening too, or shorten the day with earlyCloses"
+                )
+
     def _hours(self, day: date) -> Hours:
         """Return the exchange's hours on a date, with the evening that belongs to the next trade date."""
-        evening = self._evening_open(day)
+        evening = self._pattern.evening_open(day_of(day))
         return (*self.exchange.hours(day), *([(evening, DAY)] if evening < DAY else []))
-
-    def _evening_open(self, day: date) -> int:
-        """Return the time of a date at which the next trade date opens; the end of the date if that is later."""
-        return min([DAY, *(start + DAY for start, _ in self.exchange.hours(day + timedelta(1)))])
 
     def evaluate(self, at: datetime) -> Evaluation:
         """Return the state at an instant, without any change beyond the end of the verdicts.

@@ -30,7 +30,7 @@ def advice_on_calendar(calendar: MarketCalendar, holidays: tuple[date, ...], *, 
             found += hour_rule_advice(session, f"sessions[{index}].")
     week, bridged = _week(calendar) if complete else None, widening(calendar)
     found += gap_advice(week or [], bridged)
-    for day, pieces in _special_hours(calendar).items():
+    for day, pieces in special_hours(calendar).items():
         found += day_gap_advice(f'specialSessions ("{day}")', pieces, bridged)
     return [*found, *_holidays(calendar, holidays, week), *_cuts(calendar, week)]
 
@@ -41,7 +41,7 @@ def displaced_dates(calendar: MarketCalendar, regular: MarketPattern) -> list[da
     :param regular: the hours that the calendar would have without special sessions.
     """
     found = []
-    for day, pieces in sorted(_special_hours(calendar).items()):
+    for day, pieces in sorted(special_hours(calendar).items()):
         special, usual = merge(clip(pieces, 0, DAY)), _open_times(regular, day_of(day))
         adds = any(subtract(piece, usual) for piece in pieces)
         drops = any(subtract(piece, special) for piece in usual)
@@ -50,7 +50,8 @@ def displaced_dates(calendar: MarketCalendar, regular: MarketPattern) -> list[da
     return found
 
 
-def _special_hours(calendar: MarketCalendar) -> dict[date, list[Interval]]:
+def special_hours(calendar: MarketCalendar) -> dict[date, list[Interval]]:
+    """Return the open times of each date that has special sessions."""
     special: dict[date, list[Interval]] = {}
     for each in calendar.special_sessions:
         special.setdefault(each.date, []).extend(each.hours.pieces(calendar.breaks))

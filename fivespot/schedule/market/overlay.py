@@ -58,22 +58,22 @@ class OverlayPattern(MarketPattern):
         ]
         return merge((*super().windows(day), *listed))
 
+    def evening_open(self, day: int) -> int:
+        """Return the time of a date at which the next trade date opens; the end of the date if that is later."""
+        hours = self._exchange_hours(day + 1)
+        return DAY + min(hours[0][0], 0) if hours else DAY
+
     def _closures_of(self, calendar: MarketCalendar) -> dict[int, list[Interval]]:
         """Apply the calendar's dates to trade dates, as the exchange does. Special sessions replace a local date."""
         special = {day_of(each.date) for each in calendar.special_sessions}
         closures: dict[int, list[Interval]] = {day: [(0, DAY)] for day in special}
         for day, spans in closed_spans(calendar).items():
             for start, end in () if day in special else spans:
-                if start == 0 and (evening := self._trade_date_start(day)):
-                    closures.setdefault(day - 1, []).append((DAY + evening, DAY))
-                last = end if end < DAY else DAY + self._trade_date_start(day + 1)
+                if start == 0 and (evening := self.evening_open(day - 1)) < DAY:
+                    closures.setdefault(day - 1, []).append((evening, DAY))
+                last = end if end < DAY else self.evening_open(day)
                 closures.setdefault(day, []).extend(clip([(start, end)], 0, last))
         return {day: merge(spans) for day, spans in closures.items()}
-
-    def _trade_date_start(self, day: int) -> int:
-        """Return 0 for midnight, or a negative time if the session opens on the evening before."""
-        hours = self._exchange_hours(day)
-        return min(hours[0][0], 0) if hours else 0
 
     def _exchange_hours(self, day: int) -> Hours:
         if day > self._last:

@@ -197,6 +197,21 @@ def test_a_late_open_in_the_evening_that_takes_a_whole_trade_date_is_pointed_out
     assert len(market("CMES", lateOpens=[{"date": day, "open": "19:00"}]).advice()) == warnings
 
 
+@pytest.mark.parametrize(
+    ("day", "hours", "holidays", "warnings"),
+    [
+        ("2027-02-10", [("00:00", "12:00")], [], 1),
+        ("2027-02-10", [("00:00", "12:00"), ("17:00", "24:00")], [], 0),
+        ("2027-02-10", [("00:00", "12:00")], ["2027-02-11"], 0),
+        ("2027-02-12", [("00:00", "12:00")], [], 0),
+    ],
+    ids=["a short day", "with its evening", "before a holiday", "a Friday"],
+)
+def test_a_special_session_that_drops_the_next_trade_dates_evening_is_pointed_out(day, hours, holidays, warnings):
+    special = [{"date": day, "start": start, "end": end} for start, end in hours]
+    assert len(market("CMES", specialSessions=special, holidays=holidays).advice()) == warnings
+
+
 def test_a_holiday_on_the_eve_of_a_trade_date_is_pointed_out() -> None:
     [advice] = market("CMES", holidays=["2027-02-07"]).advice()
     assert '"2027-02-07") has no effect' in advice
