@@ -41,7 +41,7 @@ from support import eventually, flux, make_namespace
 from support.capacities import POOLS, TIDE, pool, pool_crd, scaling
 from support.doc_pages import manifests_of
 from support.fleet import SCHEDULED_MACHINES
-from support.kind_pages import page_of
+from support.kind_pages import DOCS, page_of
 from support.lab import hosts, manifest, template
 from support.machines import MACHINE, SCHEDULE, machine, schedule
 from support.pools import capacity_rig
@@ -125,9 +125,9 @@ def test_both_checks_give_the_verdict_of_every_other_view(checks: HealthChecks, 
 
 
 def first_examples(namespace: str) -> list[Json]:
-    """The first object of each kind on its page."""
-    kinds = ("ScheduledMachine", *SHIPPED)
-    found = (next(obj for obj in manifests_of(page_of(kind)) if obj["kind"] == kind) for kind in kinds)
+    """The first object of each kind on the page that shows it."""
+    pages = {"ScheduledMachine": DOCS / "guides" / "tutorial.md"} | {kind: page_of(kind) for kind in SHIPPED}
+    found = (next(obj for obj in manifests_of(page) if obj["kind"] == kind) for kind, page in pages.items())
     return [{**obj, "metadata": {"name": "new", "namespace": namespace}} for obj in found]
 
 
