@@ -41,16 +41,21 @@ def past(stored: object) -> msgspec.Raw:
 
 
 def _period_outcomes(history: History) -> list[Lent]:
-    """Return the outcomes of the periods that may have flags: those in ``history.detail``, and the current one."""
+    """Return the outcomes of the periods that may have a fault: those in ``history.detail``, and the current one."""
     detail = read_detail(history.detail)
-    periods = detail.kept() if detail is not None and detail.period_marks else []
+    has_faults = detail is not None and (detail.period_marks or "late-handback" in history.periods)
+    periods = detail.kept() if detail is not None and has_faults else []
     if history.current is not None:
         periods.append(history.current.judged(history.updated))
     return periods
 
 
 def _encode_period(period: Period, outcome: Lent | None) -> list[object]:
-    instants = (period.wanted, period.ready, period.unwanted, period.gone)
+    unwanted = period.unwanted
+    if period.late_handback and unwanted and outcome and outcome.back:
+        # After an outage, the manager begins the hand-back when it is already late.
+        unwanted = min(unwanted, outcome.back)
+    instants = (period.wanted, period.ready, unwanted, period.gone)
     row: list[object] = [*map(_seconds, instants), int(period.late_start), int(period.late_handback)]
     if outcome is not None and (flags := outcome.marks()):
         row.append("".join(flag.letter for flag in flags))

@@ -3,11 +3,13 @@
 from __future__ import annotations
 
 import json
+from datetime import UTC, datetime, timedelta
 from typing import Any
 
 import msgspec
 import pytest
 
+from fivespot.history.update import Facts, advance
 from fivespot.runtime import Object
 from fivespot.ui.feed import TOMBSTONES, Feed, Scope
 from fivespot.ui.rows import STATUS_ONLY, schedule_row
@@ -56,6 +58,16 @@ def test_the_past_has_the_marks_of_its_periods() -> None:
     }
     past = json.loads(bytes(lending_row(stored(status={"history": history})).past))
     assert [period[6:] for period in past["periods"]] == [["m"], ["i"]]
+
+
+def test_a_hand_back_that_began_after_its_deadline_is_drawn_from_the_deadline() -> None:
+    start = datetime.fromtimestamp(3600, UTC)
+    going = {"wanted": False, "ready": False, "deadline": start + timedelta(hours=1)}
+    history = advance(None, Facts(now=start, wanted=True, ready=True, exists=True))
+    history = advance(history, Facts(now=start + timedelta(hours=2), exists=True, late="HandbackOverdue", **going))
+    history = advance(history, Facts(now=start + timedelta(hours=3), exists=False, **going))
+    past = json.loads(bytes(lending_row(stored(status={"history": history})).past))
+    assert past["periods"] == [[3600, 3600, 7200, 14400, 0, 1]]
 
 
 def test_an_emergency_is_drawn_as_a_drain_and_a_reclaim() -> None:
