@@ -206,7 +206,10 @@ class _Update:
             period.inherits_removal = False
         if not self._wanted:
             period.unwanted = period.unwanted or self._now
-            period.deadline = period.deadline if facts.promised is None else _whole_second(facts.promised)
+            # After an outage, status may show the next window's deadline for a server that its guard has freed.
+            is_free = facts.vacated is not None and period.wanted <= facts.vacated
+            deadline = (period.deadline or facts.deadline) if is_free else facts.promised
+            period.deadline = period.deadline if deadline is None else _whole_second(deadline)
         elif not facts.leaving:
             period.unwanted = None
             period.deadline = None

@@ -421,3 +421,14 @@ def test_what_an_earlier_release_counted_stands_and_is_carried_on() -> None:
     assert (before.missed_starts, before.enough_for_teardown) == (0, 9000)
     after = nights_that_take(2, stored=stored)
     assert (after.activations, after.missed_starts, after.enough_for_teardown) == (3, 0, 120)
+
+
+def test_a_server_that_was_freed_during_an_outage_keeps_the_deadline_of_its_own_window() -> None:
+    start = datetime(2027, 3, 9, 19, tzinfo=UTC)
+    due, next_due = start + timedelta(hours=12), start + timedelta(hours=36)
+    freed = {"now": start + timedelta(hours=26), "ready": False, "exists": True, "vacated": due, "promised": next_due}
+    stored = advance(None, Facts(now=start, wanted=True, ready=True, exists=True, promised=due))
+    stored = advance(stored, Facts(wanted=False, leaving=True, deadline=due, **freed))
+    stored = advance(stored, Facts(wanted=True, renewed=True, deadline=next_due, **freed))
+    [ending] = read_detail(stored["detail"]).kept_endings().values()
+    assert (ending.deadline, ending.back) == (due, due)
