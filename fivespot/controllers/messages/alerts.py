@@ -169,7 +169,8 @@ def _manager_away_alert(server: WatchedServer, now: datetime) -> Alert | None:
         return None
     detail = (
         f"the schedule was to {'close' if server.status.in_schedule else 'open'} at {rfc3339(change)}, and no manager "
-        "has reported that it did. No lending begins until the manager and the schedule's provider run"
+        "has reported that it did. Until the manager and the schedule's provider run, no lending begins, and a server "
+        "that is lent without a deadline stays lent"
     )
     return Alert(NotificationKind.MANAGER_AWAY, _MANAGER_TOPIC, server.address, detail, change)
 
