@@ -18,8 +18,9 @@ from fivespot.schedule import Cause, Evaluation, GrammarError, parse_date
 from fivespot.schedule.civil import day_of
 from fivespot.schedule.fields import within
 from fivespot.schedule.grammar import DAY, DAYS
+from fivespot.schedule.intervals import clip
 from fivespot.schedule.market import MarketCalendar, MarketTimeline
-from fivespot.schedule.market.advice import WHOLE_DAY, special_hours
+from fivespot.schedule.market.advice import WHOLE_DAY, displaced_dates, special_hours
 from fivespot.schedule.market.catalog import Catalog
 from fivespot.schedule.market.exchange import Exchange, Hours
 from fivespot.schedule.market.overlay import OverlayPattern
@@ -137,14 +138,17 @@ class Coverage:
             yield f"extendUntil opens {data.code} from {first} to {last} without any holiday: {remedy}"
 
     def _dropped_evenings(self) -> Iterator[str]:
-        """Yield a warning for each date whose special sessions leave out the beginning of the next trade date."""
+        """Yield a warning for each date whose special sessions shorten it, and so close the next trade date's start."""
+        regular = self.pattern(replace(self._own, special_sessions=()))
+        # Those that also add hours have a warning of their own.
+        displaced = displaced_dates(self._own, regular)
         for day, pieces in sorted(special_hours(self._own).items()):
-            evening = self._pattern.evening_open(day_of(day))
-            is_dropped = evening < DAY and all(end <= evening for _, end in pieces)
-            if is_dropped and day + timedelta(1) not in self._own.holidays:
+            evening = regular.evening_open(day_of(day))
+            is_dropped = clip(regular.windows(day_of(day)), evening, DAY) and all(end <= evening for _, end in pieces)
+            if is_dropped and day not in displaced:
                 yield (
-                    f'specialSessions ("{day}") also close the evening, on which the next trade date begins: list that '
-                    "evening too, or shorten the day with earlyCloses"
+                    f'specialSessions ("{day}") also close the evening, on which the next trade date begins: to '
+                    "shorten a day, use earlyCloses or lateOpens instead"
                 )
 
     def _hours(self, day: date) -> Hours:

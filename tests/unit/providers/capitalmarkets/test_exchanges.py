@@ -198,18 +198,20 @@ def test_a_late_open_in_the_evening_that_takes_a_whole_trade_date_is_pointed_out
 
 
 @pytest.mark.parametrize(
-    ("day", "hours", "holidays", "warnings"),
+    ("day", "hours", "more", "warnings"),
     [
-        ("2027-02-10", [("00:00", "12:00")], [], 1),
-        ("2027-02-10", [("00:00", "12:00"), ("17:00", "24:00")], [], 0),
-        ("2027-02-10", [("00:00", "12:00")], ["2027-02-11"], 0),
-        ("2027-02-12", [("00:00", "12:00")], [], 0),
+        ("2027-02-10", [("00:00", "12:00")], {}, 1),
+        ("2027-02-10", [("00:00", "12:00"), ("17:00", "24:00")], {}, 0),
+        ("2027-02-10", [("00:00", "12:00")], {"holidays": ["2027-02-11"]}, 0),
+        ("2027-02-10", [("00:00", "12:00")], {"lateOpens": [{"date": "2027-02-11", "open": "08:30"}]}, 0),
+        ("2027-02-12", [("00:00", "12:00")], {}, 0),
+        ("2027-02-14", [("09:00", "12:00")], {}, 0),
     ],
-    ids=["a short day", "with its evening", "before a holiday", "a Friday"],
+    ids=["a short day", "with its evening", "before a holiday", "before a late open", "a Friday", "added hours"],
 )
-def test_a_special_session_that_drops_the_next_trade_dates_evening_is_pointed_out(day, hours, holidays, warnings):
+def test_a_short_special_session_that_drops_the_next_trade_dates_evening_is_pointed_out(day, hours, more, warnings):
     special = [{"date": day, "start": start, "end": end} for start, end in hours]
-    assert len(market("CMES", specialSessions=special, holidays=holidays).advice()) == warnings
+    assert len(market("CMES", specialSessions=special, **more).advice()) == warnings
 
 
 def test_a_holiday_on_the_eve_of_a_trade_date_is_pointed_out() -> None:
