@@ -146,6 +146,8 @@ class Owner:
         ]""")
 
     def press_twice(self, case, gap, *, is_answer_slow):
+        # The confirmation of the case before must not fade between the two presses.
+        self.hand.wait(10_000)
         self.arrange(case.before)
         *steps, last = case.presses
         for step in steps:
