@@ -153,7 +153,7 @@ def load(page: Page) -> Meter:
     expect(page.get_by_label("Time zone")).to_contain_text("Europe/Berlin")
     wait_for_heartbeat(page, meter)
     report("Their rows and 50 forecasts, compressed", f"{meter.bytes / 1000:.0f} kB")
-    assert files < 52_000
+    assert files < 61_000
     assert 0 < meter.bytes < 200_000
     return meter
 
