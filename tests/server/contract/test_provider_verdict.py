@@ -69,7 +69,7 @@ def test_what_is_shown_of_a_provider_is_its_ready_condition_generation_and_insta
         ],
         "observedGeneration": 1,
         "lastTransitionTime": "2026-11-01T06:00:00Z",
-        "nextTransitionTime": "2026-11-01T18:00:00Z",
+        "nextTransitionTime": "2099-11-01T18:00:00Z",
         "anything": {"else": ["is", "ignored", 1, None]},
     }
     rig.provider.status(rig.namespace, **said)
