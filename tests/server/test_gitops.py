@@ -41,7 +41,7 @@ from support import eventually, flux, make_namespace
 from support.capacities import POOLS, TIDE, pool, pool_crd, scaling
 from support.doc_pages import manifests_of
 from support.fleet import SCHEDULED_MACHINES
-from support.kind_pages import DOCS, page_of
+from support.kind_pages import page_of
 from support.lab import hosts, manifest, template
 from support.machines import MACHINE, SCHEDULE, machine, schedule
 from support.pools import capacity_rig
