@@ -31,7 +31,7 @@ def past(stored: object) -> msgspec.Raw:
     activations = sum(history.counted(line[:7]).activations for line in history.months.splitlines())
     # The totals reach further back than the periods that the history retains.
     since = periods[0].wanted if 0 < len(periods) < activations else history.since
-    outcomes = {lent.key: lent for lent in _period_outcomes(history)}
+    outcomes = {lent.key: lent for lent in _period_outcomes(history, periods)}
     rows = [_encode_period(period, outcomes.get((period.wanted, period.ready))) for period in periods]
     document: dict[str, object] = {"since": _seconds(since), "periods": rows}
     windows = read_windows(history.windows)
@@ -40,14 +40,14 @@ def past(stored: object) -> msgspec.Raw:
     return msgspec.Raw(msgspec.json.encode(document))
 
 
-def _period_outcomes(history: History) -> list[Lent]:
+def _period_outcomes(history: History, periods: list[Period]) -> list[Lent]:
     """Return the outcomes of the periods that may have a fault: those in ``history.detail``, and the current one."""
     detail = read_detail(history.detail)
-    has_faults = detail is not None and (detail.period_marks or "late-handback" in history.periods)
-    periods = detail.kept() if detail is not None and has_faults else []
+    was_late = any(period.late_handback for period in periods)
+    outcomes = detail.kept() if detail is not None and (detail.period_marks or was_late) else []
     if history.current is not None:
-        periods.append(history.current.judged(history.updated))
-    return periods
+        outcomes.append(history.current.judged(history.updated))
+    return outcomes
 
 
 def _encode_period(period: Period, outcome: Lent | None) -> list[object]:
