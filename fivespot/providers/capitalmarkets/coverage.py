@@ -139,6 +139,8 @@ class Coverage:
 
     def _dropped_evenings(self) -> Iterator[str]:
         """Yield a warning for each date whose special sessions shorten it, and so close the next trade date's start."""
+        if not self._own.special_sessions:
+            return
         regular = self.pattern(replace(self._own, special_sessions=()))
         # Those that also add hours have a warning of their own.
         displaced = displaced_dates(self._own, regular)
