@@ -22,7 +22,7 @@ from simulation.life_day import LifeDay
 from simulation.life_host_day import HostDay
 from simulation.mutants import MUTANTS
 from simulation.random_day import RandomDay
-from simulation.runner import LONGEST_DAY, TooLongError, cpu_limit, run_day, start_worker
+from simulation.runner import MAX_CPU_SECONDS, TooLongError, cpu_limit, run_day, start_worker
 from simulation.truth_day import TruthDay
 
 from .case_log import CaseLog
@@ -116,7 +116,7 @@ def _life_day(seed: int) -> tuple[int, str]:
 
 
 def _truth_day(seed: int) -> tuple[int, str]:
-    failure = run_day(seed, LONGEST_DAY, TruthDay).failure
+    failure = run_day(seed, MAX_CPU_SECONDS, TruthDay).failure
     return seed, failure and f"{failure} (`./dev simulate --truth --replay {seed}`)"
 
 

@@ -15,7 +15,7 @@ from typing import Final
 from simulation.handback_day import HandbackDay
 from simulation.life_day import LifeDay
 from simulation.life_host_day import HostDay
-from simulation.runner import LONGEST_DAY, Day, DayResult, run_day, start_worker
+from simulation.runner import MAX_CPU_SECONDS, Day, DayResult, run_day, start_worker
 from simulation.truth_day import TruthDay
 
 DESCRIPTION: Final = """\
@@ -116,7 +116,11 @@ def _parser() -> argparse.ArgumentParser:
     parser.add_argument("--for", dest="duration", type=float, metavar="SECONDS", help="start no day after this time")
     parser.add_argument("--failures", type=_count, default=10, metavar="N", help="stop after this many failures (10)")
     parser.add_argument(
-        "--limit", type=float, default=LONGEST_DAY, metavar="SECONDS", help="limit of CPU time for a day (%(default)g)"
+        "--limit",
+        type=float,
+        default=MAX_CPU_SECONDS,
+        metavar="SECONDS",
+        help="limit of CPU time for a day (%(default)g)",
     )
     parser.add_argument("--replay", type=int, metavar="SEED", help="run one day and print its log")
     kinds = parser.add_mutually_exclusive_group()

@@ -22,7 +22,7 @@ from simulation.truth_day import TruthDay
 from support import shipped_roles
 
 __all__ = [
-    "LONGEST_DAY",
+    "MAX_CPU_SECONDS",
     "TEST_SEEDS",
     "Day",
     "DayResult",
@@ -39,8 +39,8 @@ shipped_roles.enforce()
 
 Day: TypeAlias = RandomDay | HandbackDay | LifeDay | TruthDay
 
-LONGEST_DAY: Final = 300.0
-"""Seconds of CPU time. A situation may be watched for a weekend, in which each refused deletion is sent every 30 s."""
+MAX_CPU_SECONDS: Final = 300.0
+"""For one day. A situation may be watched for a weekend, in which each refused deletion is sent every 30 s."""
 TEST_SEEDS: Final = (1, 2, 3, 4, 5, 6, 9)
 """The seeds that the tests run: two for each arrangement of managers, and those that the mutants need."""
 
