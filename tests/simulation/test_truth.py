@@ -33,6 +33,8 @@ DISTURBANCES = {
     9500066: "somebody deletes a held Machine",
     9500090: "a host is disabled during its join",
     8500187: "a disabled host leaves its set while a provider has stopped",
+    703107934: "a kill switch ends the drain of somebody else's deletion",
+    703108125: "somebody deletes a Machine while no manager runs",
 }
 
 

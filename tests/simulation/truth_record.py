@@ -199,10 +199,23 @@ class Judge:
         return bool(with_machine) and "joins" in last_live
 
     def receipt_cannot_come(self):
-        """Whether a join was called off, or somebody deleted a held Machine, to which the manager adds no hook."""
-        deletions = (act for act in self.story.acts if act.what == DELETION and act.at <= self.asked)
-        was_held = any(self._concerns_host(act) and self.story.has("hold", time=act.at) for act in deletions)
-        return was_held or (self.join_was_called_off() and self.now("gone") is None)
+        """Whether a join was called off, or the Machine went without the manager's hook and was not replaced."""
+        deleted = self._deleted_by_somebody()
+        if deleted is not None and (self.story.has("hold", time=deleted) or self._was_killed_while_leaving(deleted)):
+            return True
+        return self.join_was_called_off() and self.now("gone") is None
+
+    def _deleted_by_somebody(self):
+        """Return when somebody else deleted the host's Machine, if anybody has. That awaits no receipt (B18.6)."""
+        deletions = (act for act in self.story.acts if act.what == DELETION and self._concerns_host(act))
+        return next((act.at for act in deletions if act.at <= self.asked), None)
+
+    def _was_killed_while_leaving(self, deleted):
+        """Whether a kill switch ended the drain that this deletion began, which leaves the guard no time to answer."""
+        killed = next((act.at for act in self.story.acts if act.what == "kill switch"), None)
+        if killed is None or not deleted < killed <= self.asked:
+            return False
+        return all("leaves" in seen for _, seen in self.record.between(deleted + STEP, killed - STEP))
 
     def is_troubled(self):
         """Whether anything stands between the host and what is wanted of it, or has left its mark on it."""
@@ -244,7 +257,9 @@ class Judge:
             # The Lease tells.
             return self.asked < outage.at + TRACE
         if outage.what == MANAGER_DOWN:
-            return self.reader is Reader.TABLE or not (self._order_is_ignored() or self._wish_is_ignored())
+            if self.reader is Reader.TABLE or self._deletion_is_unreported():
+                return True
+            return not (self._order_is_ignored() or self._wish_is_ignored())
         assert outage.what == CLUSTER_API_DOWN
         if self.reader is Reader.TABLE:
             return not self._is_stuck("joins", "leaves")
@@ -254,6 +269,11 @@ class Judge:
         """Whether the exchange's session was to begin or end during the outage, long enough ago to tell."""
         due = self.asked - TRACE
         return self.outage.at < due and self.story.is_in_session(self.outage.at) != self.story.is_in_session(due)
+
+    def _deletion_is_unreported(self):
+        """Whether somebody deleted the Machine during the outage. An owner may not read Machines."""
+        deleted = self._deleted_by_somebody()
+        return deleted is not None and self.outage.at <= deleted
 
     def _node_was_silent(self):
         return any({"silent", "Node"} <= seen for _, seen in self.record.between(self.outage.at + LAG, self.asked))
