@@ -260,7 +260,8 @@ class Server:
         self.scripts.elapsed += off_for
         self._booted = self.now
         self._fill_run()
-        if self.layout.unit in self.enabled:
+        # A reset leaves the unit enabled, but a kubelet without its kubeconfig does not keep running.
+        if self.layout.unit in self.enabled and self.has(self.layout.kubeconfig):
             self.start_kubelet()
         if GUARD in self.enabled:
             self._start_guard()

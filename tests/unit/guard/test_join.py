@@ -97,6 +97,15 @@ def test_the_next_night_resets_only_after_a_missed_clean_up(server: Server, clea
 
 
 @pytest.mark.costly
+@pytest.mark.parametrize("server", [K0S, KUBEADM], indirect=True)
+def test_a_boot_after_the_reset_does_not_cost_the_next_night(server: Server) -> None:
+    end_a_night_without_clean_up(server)
+    server.reset()
+    server.reboot()
+    assert server.lend(**NEXT_NIGHT) == server.processes.keys()
+
+
+@pytest.mark.costly
 @pytest.mark.contract("B19.8")
 def test_containers_that_the_owner_starts_during_the_day_are_neither_stopped_nor_reset(server: Server) -> None:
     end_a_night_without_clean_up(server)

@@ -126,7 +126,6 @@ def test_after_a_boot_only_a_reset_that_was_still_due_is_followed_by_it(server: 
     if reset_first:
         server.reset()
     server.reboot()
-    server.processes.clear()
     server.write(SUBNET_FILE)
     if not reset_first:
         server.reset()

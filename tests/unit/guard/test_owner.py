@@ -70,7 +70,6 @@ def test_a_window_that_was_taken_back_is_refused_also_after_a_reset_and_a_boot(s
     server.command("take-back")
     server.reset()
     server.reboot()
-    server.processes.clear()
     server.skip_the_day()
     assert server.bootstrap(lending="b2").code
     assert not server.processes
