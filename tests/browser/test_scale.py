@@ -26,6 +26,8 @@ pytestmark = [pytest.mark.long, pytest.mark.timeout(1800)]
 
 SCHEDULES, EACH = 50, 100
 FRAMES = 100
+IDLE_CPU_SECONDS = 0.1
+"""Between two polls of the manager's metrics."""
 WANTED = {
     "type": "Scheduled",
     "status": "True",
@@ -102,9 +104,14 @@ def settled_manager(config: Path, *flags: str) -> Iterator[ManagerProcess]:
 
 
 def wait_for_runs(manager: ManagerProcess) -> None:
+    """Wait until the manager is at rest. Its queue is also empty while changes are still on their way to it."""
+    used = [0.0]
+
     def settled() -> bool:
         samples = manager.metrics()
-        return total(samples, "workqueue_adds_total") >= SCHEDULES * EACH and not total(samples, "workqueue_depth")
+        used.append(total(samples, "process_cpu_seconds_total"))
+        has_run = total(samples, "workqueue_adds_total") >= SCHEDULES * EACH and not total(samples, "workqueue_depth")
+        return has_run and used[-1] - used[-2] < IDLE_CPU_SECONDS
 
     eventually(settled, 600, poll=2)
 
