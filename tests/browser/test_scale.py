@@ -27,7 +27,7 @@ pytestmark = [pytest.mark.long, pytest.mark.timeout(1800)]
 SCHEDULES, EACH = 50, 100
 FRAMES = 100
 IDLE_CPU_SECONDS = 0.1
-"""Between two polls of the manager's metrics."""
+"""A manager at rest uses less CPU time than this between two polls of its metrics."""
 WANTED = {
     "type": "Scheduled",
     "status": "True",
@@ -99,11 +99,11 @@ async def create_fleet(site: Site) -> list[Object]:
 def settled_manager(config: Path, *flags: str) -> Iterator[ManagerProcess]:
     """A dry run, which leaves the statuses to the test, after it has looked at every machine."""
     with ManagerProcess(cast("Any", None), "--dry-run", *flags, kubeconfig=config) as manager:
-        wait_for_runs(manager)
+        wait_until_at_rest(manager)
         yield manager
 
 
-def wait_for_runs(manager: ManagerProcess) -> None:
+def wait_until_at_rest(manager: ManagerProcess) -> None:
     """Wait until the manager is at rest. Its queue is also empty while changes are still on their way to it."""
     used = [0.0]
 
@@ -134,7 +134,7 @@ def test_five_thousand_machines_load_update_and_scroll(visit: Visit, tmp_path: P
                 # A hidden page disconnects, so that it gets all changes as one update.
                 page.evaluate(_SET_HIDDEN, True)
                 site.call(set_status, site, machines, LENT)
-                wait_for_runs(manager)
+                wait_until_at_rest(manager)
                 update(page, meter)
                 scroll(page, meter)
     report("Load average; above the number of CPUs, only CPU times count", f"{os.getloadavg()[0]:.0f}")

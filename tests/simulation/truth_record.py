@@ -199,9 +199,9 @@ class Judge:
         return bool(with_machine) and "joins" in last_live
 
     def receipt_cannot_come(self):
-        """Whether a join was called off, or the Machine went without the manager's hook and was not replaced."""
+        """Whether a join was called off, or somebody else's deletion of the Machine met a hold or a kill switch."""
         deleted = self._deleted_by_somebody()
-        if deleted is not None and (self.story.has("hold", time=deleted) or self._was_killed_while_leaving(deleted)):
+        if deleted is not None and (self.story.has("hold", time=deleted) or self._kill_switch_ended_drain(deleted)):
             return True
         return self.join_was_called_off() and self.now("gone") is None
 
@@ -210,7 +210,7 @@ class Judge:
         deletions = (act for act in self.story.acts if act.what == DELETION and self._concerns_host(act))
         return next((act.at for act in deletions if act.at <= self.asked), None)
 
-    def _was_killed_while_leaving(self, deleted):
+    def _kill_switch_ended_drain(self, deleted):
         """Whether a kill switch ended the drain that this deletion began, which leaves the guard no time to answer."""
         killed = next((act.at for act in self.story.acts if act.what == "kill switch"), None)
         if killed is None or not deleted < killed <= self.asked:
