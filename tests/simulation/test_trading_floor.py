@@ -96,7 +96,8 @@ async def test_a_closure_that_is_announced_at_night_extends_the_lending():
 
 
 @pytest.mark.costly
-async def test_a_late_session_keeps_the_rack_on_the_floor_from_the_morning_on():
+async def test_a_late_session_keeps_the_rack_on_the_floor_from_the_morning_on(monkeypatch):
+    slow_down_timers(monkeypatch)
     async with trading_floor("2027-02-11 12:00", example()) as floor:
         floor["nyse"].edit(**late_session())
         await floor.until("2027-02-16 12:00")
@@ -108,8 +109,9 @@ async def test_a_late_session_keeps_the_rack_on_the_floor_from_the_morning_on():
 @pytest.mark.costly
 @pytest.mark.contract("C2.2", "C6.3")
 @pytest.mark.parametrize("seed", range(16))
-async def test_no_drawn_manifest_lends_during_a_session_or_a_freeze(seed):
+async def test_no_drawn_manifest_lends_during_a_session_or_a_freeze(seed, monkeypatch):
     """Each optional field is drawn or left out. Every other story takes place after the exchange's data."""
+    slow_down_timers(monkeypatch)
     draw, racks = Random(seed), example()["racks"]
 
     def some(**fields):
