@@ -154,6 +154,7 @@ def test_a_pool_of_a_cluster_class_is_handed_over_with_its_machines(management, 
     reader.wait_for(3, "Active")
 
 
+@pytest.mark.long
 @pytest.mark.contract("E14", "E15")
 def test_a_pool_of_a_cluster_class_has_three_sizes_and_an_override_and_why_names_what_blocks_it(management, tmp_path):
     api, namespace = management.api, management.namespace("peaks", cluster=None)

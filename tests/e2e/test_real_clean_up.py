@@ -8,6 +8,7 @@ import pytest
 from e2e.newcomer import NAMESPACE as LENDING
 from e2e.office import office
 from e2e.real_hosts import TAINT, logs_kept, set_switch, status_of, switched_machine, until
+from support.sweeps import one_then_long
 from testhosts import IMAGE, NAMESPACE, Distribution, HostCluster
 from testhosts.tenants import list_processes
 
@@ -80,12 +81,7 @@ def expect_no_job_on_the_returned_node(lab):
 
 @pytest.mark.parametrize(
     ("distribution", "kubelet_folder"),
-    [
-        (KUBEADM, ""),
-        (K0S, ""),
-        pytest.param(KUBEADM, "/data", marks=pytest.mark.long),
-        pytest.param(K0S, "/data", marks=pytest.mark.long),
-    ],
+    one_then_long([(KUBEADM, ""), (K0S, ""), (KUBEADM, "/data"), (K0S, "/data")]),
 )
 def test_the_shortest_manifest_runs_jobs_each_night_and_leaves_nothing_by_day(tmp_path, distribution, kubelet_folder):
     with office(tmp_path, hosts=[distribution, KUBEADM]) as lab:

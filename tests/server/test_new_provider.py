@@ -18,6 +18,7 @@ from fivespot.cli.development.new_provider.project import name_project, write_pr
 from fivespot.testing.conformance import RULES
 from harness import ManagerProcess
 from support import eventually, make_namespace
+from support.sweeps import one_then_long
 
 NAMES = name_project("NightShift")
 FEED_NAMES = name_project("RoomBooking")
@@ -104,7 +105,7 @@ def feed_project(tmp_path_factory: pytest.TempPathFactory) -> Path:
 
 
 @pytest.mark.costly
-@pytest.mark.parametrize("in_memory", [True, False])
+@pytest.mark.parametrize("in_memory", one_then_long([True, False]))
 def test_the_tests_of_a_feed_pass_as_generated(feed_project: Path, control_plane: ControlPlane, in_memory) -> None:
     command = [sys.executable, "-B", "-m", "pytest", "-v", "-W", "error", "-p", "no:cacheprovider"]
     environ = {

@@ -84,6 +84,7 @@ def screen(tmp_path: Path) -> Iterator[bytearray]:
     assert process.returncode == 0
 
 
+@pytest.mark.long
 def test_the_second_terminal_works_during_the_story_and_after_it(screen: bytearray, tmp_path: Path) -> None:
     kubectl = build(kubernetes_version()).kubectl
     second_terminal = {"PATH": f"{kubectl.parent}{os.pathsep}{os.defpath}", "HOME": str(tmp_path), "LANG": "C.UTF-8"}

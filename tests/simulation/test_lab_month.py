@@ -151,6 +151,7 @@ def assert_each_fault_is_told_once(messages, faults):
         assert all(repaired < time_of(each) < repaired + NIGHT for each in endings), name
 
 
+@pytest.mark.long
 @pytest.mark.costly
 @pytest.mark.timeout(1800)
 def test_an_ordinary_month_of_a_guarded_lab(monkeypatch):
@@ -165,6 +166,7 @@ def test_an_ordinary_month_of_a_guarded_lab(monkeypatch):
     assert_report_is_true(month, report)
 
 
+@pytest.mark.long
 @pytest.mark.costly
 @pytest.mark.timeout(1800)
 @pytest.mark.contract("B14.9", "B14.12", "B14.13", "G10", "G11", "G13")

@@ -6,6 +6,7 @@ from random import Random
 import pytest
 
 from fivespot.schedule.market.catalog import Catalog
+from support import sweeps
 from support.rare_timers import slow_down_timers
 from support.schedule_kinds import MANUAL, body, composite, ref
 from support.trading import by_name, closure, example, gated_example, late_session
@@ -56,9 +57,9 @@ async def play(first, last, monkeypatch):
     ("first", "last"),
     [
         pytest.param(date(2027, 11, 24), date(2027, 11, 29), id="Thanksgiving"),
-        pytest.param(date(2027, 12, 23), date(2028, 1, 4), id="the end of a year"),
+        pytest.param(date(2027, 12, 23), date(2028, 1, 4), id="the end of a year", marks=pytest.mark.long),
         # New York changes its clocks on the 14th, and Europe on the 28th.
-        pytest.param(date(2027, 3, 1), date(2027, 4, 1), id="the month of March"),
+        pytest.param(date(2027, 3, 1), date(2027, 4, 1), id="the month of March", marks=pytest.mark.long),
     ],
 )
 async def test_the_rack_is_lent_only_outside_trading_without_a_message_or_a_warning(first, last, monkeypatch):
@@ -108,7 +109,7 @@ async def test_a_late_session_keeps_the_rack_on_the_floor_from_the_morning_on(mo
 
 @pytest.mark.costly
 @pytest.mark.contract("C2.2", "C6.3")
-@pytest.mark.parametrize("seed", range(16))
+@pytest.mark.parametrize("seed", sweeps.first(4, range(16), pytest.mark.long))
 async def test_no_drawn_manifest_lends_during_a_session_or_a_freeze(seed, monkeypatch):
     """Each optional field is drawn or left out. Every other story takes place after the exchange's data."""
     slow_down_timers(monkeypatch)

@@ -11,6 +11,7 @@ from fivespot.controllers.scheduledmachine.report.status import build_status
 from fivespot.lending.controls import Want
 from fivespot.views import blockers, leaders, server, times
 from fivespot.views.explanation import brief
+from support.sweeps import first
 
 from .truth_day import TruthDay
 from .truth_plan import CLUSTER_API_DOWN, MINUTE, ZONE, Event, Story
@@ -19,7 +20,7 @@ from .truth_site import Site
 
 @pytest.mark.costly
 @pytest.mark.contract("B4.14")
-@pytest.mark.parametrize("seed", range(1, 21))
+@pytest.mark.parametrize("seed", first(5, range(1, 21), pytest.mark.long))
 def test_no_view_says_anything_untrue(seed):
     TruthDay(seed).play()
 
@@ -96,7 +97,7 @@ RARE_SITUATIONS = {
 
 
 @pytest.mark.costly
-@pytest.mark.parametrize("seed", RARE_SITUATIONS, ids=RARE_SITUATIONS.get)
+@pytest.mark.parametrize("seed", first(8, RARE_SITUATIONS, pytest.mark.long), ids=RARE_SITUATIONS.get)
 def test_no_view_says_anything_untrue_after_a_rare_coincidence(seed):
     _undisturbed(seed).play()
 

@@ -8,12 +8,16 @@ import pytest
 
 
 def first(count: int, cases: Iterable[object], others: pytest.MarkDecorator = pytest.mark.costly) -> list[object]:
-    """Return values for ``parametrize``, of which those from the given number on get the marker ``others``."""
-    return [pytest.param(case, marks=() if n < count else others) for n, case in enumerate(cases)]
+    """Return values for ``parametrize``, of which those from the given number on get the marker ``others``.
+
+    A tuple holds the values of several arguments.
+    """
+    rows = (case if isinstance(case, tuple) else (case,) for case in cases)
+    return [pytest.param(*row, marks=() if n < count else others) for n, row in enumerate(rows)]
 
 
 def one_then_long(cases: Iterable[object]) -> list[object]:
-    """Return seeds or mutants for ``parametrize``, of which all but the first are left to ``./dev prove long``."""
+    """Return cases for ``parametrize``, of which all but the first are left to ``./dev prove long``."""
     return first(1, cases, pytest.mark.long)
 
 

@@ -4,6 +4,7 @@ import pytest
 
 from compat import packed_preparation
 from support.apt_repository import Package
+from support.sweeps import one_then_long
 
 from .server import CONFIG, HOME, KEY, OWNERS_RULE, RECORD, SSHD_CONFIG, kubernetes_packages
 
@@ -59,7 +60,7 @@ def test_the_cluster_can_log_in_and_join_and_a_second_run_changes_nothing(server
     assert server.state() == prepared
 
 
-@pytest.mark.parametrize("keep_suspend", [False, True])
+@pytest.mark.parametrize("keep_suspend", one_then_long([False, True]))
 def test_a_server_becomes_a_workstation_later_and_gets_another_owner_and_key(server, keep_suspend):
     options = ["--keep-suspend"] if keep_suspend else []
     server.succeed("apply")
@@ -114,7 +115,9 @@ def test_a_server_without_apt_is_prepared_once_it_has_the_programs(server):
     assert server.state("/etc") == before
 
 
-@pytest.mark.parametrize("config", [DEBIANS_CONFIG, 'root = "/var/lib/containerd"\r\nSystemdCgroup = false\r\n', None])
+@pytest.mark.parametrize(
+    "config", one_then_long([DEBIANS_CONFIG, 'root = "/var/lib/containerd"\r\nSystemdCgroup = false\r\n', None])
+)
 def test_settings_that_containerd_came_with_are_replaced_and_restored(server, config):
     server.write(CONFIG, config) if config else server.shell("rm -r /etc/containerd")
     before = server.state("/etc")
@@ -156,16 +159,18 @@ def test_a_firewall_that_is_off_stays_as_it_is(server):
 
 @pytest.mark.parametrize(
     ("path", "content"),
-    [
-        ("/etc/cni/net.d/87-podman-bridge.conflist", ""),
-        ("/etc/cni/net.d/cameras.conflist", '{"name": "cameras", "plugins": [{"type": "macvlan"}]}'),
-        ("/etc/os-release", "ID=arch\n"),
-        ("/home/lending/books.txt", ""),
-        ("/sys/class/net/docker0/brif/veth1", ""),
-        ("/run/docker/1", '/train runtime=runc [{"Driver":"cdi","DeviceIDs":["nvidia.com/gpu=all"]}] []\n'),
-        ("/run/docker/2", '/train runtime=runc [{"Capabilities":[["gpu"]]}] [{"PathOnHost":"/dev/nvidia0"}]\n'),
-        ("/run/needs-containerd", "stopped.service\n"),
-    ],
+    one_then_long(
+        [
+            ("/etc/cni/net.d/87-podman-bridge.conflist", ""),
+            ("/etc/cni/net.d/cameras.conflist", '{"name": "cameras", "plugins": [{"type": "macvlan"}]}'),
+            ("/etc/os-release", "ID=arch\n"),
+            ("/home/lending/books.txt", ""),
+            ("/sys/class/net/docker0/brif/veth1", ""),
+            ("/run/docker/1", '/train runtime=runc [{"Driver":"cdi","DeviceIDs":["nvidia.com/gpu=all"]}] []\n'),
+            ("/run/docker/2", '/train runtime=runc [{"Capabilities":[["gpu"]]}] [{"PathOnHost":"/dev/nvidia0"}]\n'),
+            ("/run/needs-containerd", "stopped.service\n"),
+        ]
+    ),
 )
 def test_what_only_resembles_a_danger_is_accepted(server, path, content):
     server.write(path, content)

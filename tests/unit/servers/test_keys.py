@@ -2,6 +2,8 @@
 
 import pytest
 
+from support.sweeps import first
+
 from .server import HOME, KEY
 
 pytestmark = pytest.mark.costly
@@ -52,13 +54,17 @@ def test_the_networks_of_a_key_follow_the_setting_and_outlast_it(server):
 
 @pytest.mark.parametrize(
     ("written", "result"),
-    [
-        ("no-pty", 'no-pty,from="192.0.2.0/25"'),
-        ('no-pty,FROM="10.0.0.1,192.0.2.0/24",no-user-rc', 'no-pty,from="192.0.2.0/25",no-user-rc'),
-        ('from="192.0.2.7"', None),
-        ('from="192.0.2.0/24,!192.0.2.9"', None),
-        ('from="*.example.com"', None),
-    ],
+    first(
+        3,
+        [
+            ("no-pty", 'no-pty,from="192.0.2.0/25"'),
+            ('no-pty,FROM="10.0.0.1,192.0.2.0/24",no-user-rc', 'no-pty,from="192.0.2.0/25",no-user-rc'),
+            ('from="192.0.2.7"', None),
+            ('from="192.0.2.0/24,!192.0.2.9"', None),
+            ('from="*.example.com"', None),
+        ],
+        pytest.mark.long,
+    ),
 )
 def test_a_limit_that_somebody_has_written_is_only_narrowed(prepared, written, result):
     prepared.write(KEYS, f"{written} {KEY} ours\n")

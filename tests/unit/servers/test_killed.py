@@ -6,14 +6,16 @@ import signal
 
 import pytest
 
+from support.sweeps import one_then_long
+
 from .server import HOME, RECORD
 
 pytestmark = pytest.mark.costly
 
 WORKSTATION = "--workstation=ana"
-STRIDE = 4
-"""Each test takes every fourth moment, and ``./dev prove long`` runs all four."""
-FIRST_MOMENTS = [0, *(pytest.param(first, marks=pytest.mark.long) for first in range(1, STRIDE))]
+STRIDE = 10
+"""Each test takes every tenth moment, and ``./dev prove long`` takes the others."""
+FIRST_MOMENTS = one_then_long(range(STRIDE))
 
 
 def outcome(server):
@@ -27,7 +29,7 @@ def killed_servers(new_server, first, command, prepare=lambda _: None):
         prepare(server)
         run = server.run(command, WORKSTATION, killed_at=moment)
         if run.code != -signal.SIGKILL:
-            assert (run.code, moment > 3 * STRIDE) == (0, True), run.output
+            assert (run.code, moment > 12) == (0, True), run.output
             return
         yield server
 

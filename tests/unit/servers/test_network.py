@@ -5,6 +5,7 @@ import re
 import pytest
 
 from support.apt_repository import Package
+from support.sweeps import first, one_then_long
 
 from .server import FORWARDING, RECORD, program
 
@@ -68,13 +69,17 @@ def test_a_server_that_forwards_already_goes_on_as_it_did(server, rules, wanted)
 
 @pytest.mark.parametrize(
     ("path", "content", "stays"),
-    [
-        ("/sys/class/net/cni0/brif/veth1", "", False),
-        ("/etc/sysctl.d/99-site.conf", "# net.ipv4.ip_forward=1\n", False),
-        ("/etc/sysctl.d/99-site.conf", "net.ipv4.ip_forward=1\n", True),
-        ("/sys/class/net/virbr0/brif/vnet0", "", True),
-        ("/run/addresses", "5: wg0    inet 10.9.0.1/24\n", True),
-    ],
+    first(
+        3,
+        [
+            ("/sys/class/net/cni0/brif/veth1", "", False),
+            ("/etc/sysctl.d/99-site.conf", "# net.ipv4.ip_forward=1\n", False),
+            ("/etc/sysctl.d/99-site.conf", "net.ipv4.ip_forward=1\n", True),
+            ("/sys/class/net/virbr0/brif/vnet0", "", True),
+            ("/run/addresses", "5: wg0    inet 10.9.0.1/24\n", True),
+        ],
+        pytest.mark.long,
+    ),
 )
 def test_the_undo_turns_forwarding_off_unless_something_else_may_use_it(server, path, content, stays):
     give_addresses(server, "eno1", "eno2")
@@ -111,7 +116,7 @@ def test_the_owners_rpcbind_stays(server):
     assert server.shell("systemctl is-enabled rpcbind.socket") == "enabled\n"
 
 
-@pytest.mark.parametrize("command", ["apply", "undo"])
+@pytest.mark.parametrize("command", one_then_long(["apply", "undo"]))
 def test_what_the_record_of_0_10_0_does_not_know_is_named_and_not_changed(server, command):
     offer_nfs_with_rpcbind(server)
     server.prepare_as("0.10.0")
@@ -165,15 +170,19 @@ def test_a_bridge_whose_filtering_the_script_does_not_change_is_not_refused(serv
 
 @pytest.mark.parametrize(
     ("rules", "warns"),
-    [
-        ("-P INPUT DROP\n-A INPUT -p tcp -m conntrack --ctstate NEW -m tcp --dport 10250 -j ACCEPT\n", True),
-        ("-P INPUT ACCEPT\n-A INPUT -j REJECT\n", True),
-        (REJECTS, True),
-        (table("input", "accept", "ip saddr @nodes accept", "drop") + table("forward", "drop"), True),
-        (table("forward", "drop"), True),
-        (table("input", "drop", name="ip6 filter"), False),
-        ("-P INPUT ACCEPT\n-P FORWARD DROP\n-A INPUT -s 198.51.100.7 -j DROP\n", False),
-    ],
+    first(
+        2,
+        [
+            ("-P INPUT DROP\n-A INPUT -p tcp -m conntrack --ctstate NEW -m tcp --dport 10250 -j ACCEPT\n", True),
+            ("-P INPUT ACCEPT\n-A INPUT -j REJECT\n", True),
+            (REJECTS, True),
+            (table("input", "accept", "ip saddr @nodes accept", "drop") + table("forward", "drop"), True),
+            (table("forward", "drop"), True),
+            (table("input", "drop", name="ip6 filter"), False),
+            ("-P INPUT ACCEPT\n-P FORWARD DROP\n-A INPUT -s 198.51.100.7 -j DROP\n", False),
+        ],
+        pytest.mark.long,
+    ),
 )
 def test_a_firewall_of_the_owners_own_that_drops_the_rest_gets_one_warning(server, rules, warns):
     with_firewall(server, rules)
@@ -183,11 +192,13 @@ def test_a_firewall_of_the_owners_own_that_drops_the_rest_gets_one_warning(serve
 
 @pytest.mark.parametrize(
     ("path", "content"),
-    [
-        ("/etc/environment", 'http_proxy=http://old:80\nexport HTTPS_PROXY="http://ana:hunter2@proxy:3128"\n'),
-        ("/etc/systemd/system/docker.service.d/proxy.conf", 'Environment="HTTP_PROXY=http://proxy:3128" "A=b"\n'),
-        ("/etc/docker/daemon.json", '{"proxies": {"https-proxy": "http://proxy:3128", "no-proxy": "lab"}}\n'),
-    ],
+    one_then_long(
+        [
+            ("/etc/environment", 'http_proxy=http://old:80\nexport HTTPS_PROXY="http://ana:hunter2@proxy:3128"\n'),
+            ("/etc/systemd/system/docker.service.d/proxy.conf", 'Environment="HTTP_PROXY=http://proxy:3128" "A=b"\n'),
+            ("/etc/docker/daemon.json", '{"proxies": {"https-proxy": "http://proxy:3128", "no-proxy": "lab"}}\n'),
+        ]
+    ),
 )
 def test_a_proxy_that_containerd_lacks_is_named_without_its_password(server, path, content):
     server.write(path, content)

@@ -5,6 +5,7 @@ import re
 import pytest
 
 from support.apt_repository import Package, make_repository, write_file
+from support.sweeps import one_then_long
 
 from .server import CONFIG, KEY, OWNERS_RULE, SSHD_CONFIG, kubernetes_packages, program
 
@@ -17,15 +18,17 @@ NVIDIA = '[plugins."io.containerd.cri.v1.runtime".containerd.runtimes.nvidia]\nr
 
 @pytest.mark.parametrize(
     "line",
-    [
-        "AllowUsers ana ben@192.0.2.*",
-        "AllowGroups staff adm*",
-        "DenyUsers len*",
-        "DenyGroups lending",
-        "PubkeyAuthentication no",
-        "AuthenticationMethods publickey,password publickey,keyboard-interactive",
-        "AuthorizedKeysFile /etc/ssh/keys/%u",
-    ],
+    one_then_long(
+        [
+            "AllowUsers ana ben@192.0.2.*",
+            "AllowGroups staff adm*",
+            "DenyUsers len*",
+            "DenyGroups lending",
+            "PubkeyAuthentication no",
+            "AuthenticationMethods publickey,password publickey,keyboard-interactive",
+            "AuthorizedKeysFile /etc/ssh/keys/%u",
+        ]
+    ),
 )
 def test_an_sshd_that_keeps_the_cluster_out_is_refused_until_the_remedy_is_followed(server, line):
     server.write(SSHD_CONFIG, f"{line}\n")
@@ -36,17 +39,19 @@ def test_an_sshd_that_keeps_the_cluster_out_is_refused_until_the_remedy_is_follo
 
 @pytest.mark.parametrize(
     "config",
-    [
-        "AllowUsers ana lending@192.0.2.0/24",
-        "AllowGroups staff",
-        "AllowGroups l?nding",
-        "DenyUsers lending@198.51.100.*",
-        "AuthenticationMethods publickey,password publickey",
-        "AuthorizedKeysFile /etc/ssh/keys/%u %h/.ssh/authorized_keys",
-        "AuthorizedKeysFile /etc/ssh/cluster/%u",
-        "AuthorizedKeysFile none\nAuthorizedKeysCommand /usr/bin/keys",
-        "AllowUsers ana\nMatch Address 192.0.2.0/24\nAllowUsers ana lending",
-    ],
+    one_then_long(
+        [
+            "AllowUsers ana lending@192.0.2.0/24",
+            "AllowGroups staff",
+            "AllowGroups l?nding",
+            "DenyUsers lending@198.51.100.*",
+            "AuthenticationMethods publickey,password publickey",
+            "AuthorizedKeysFile /etc/ssh/keys/%u %h/.ssh/authorized_keys",
+            "AuthorizedKeysFile /etc/ssh/cluster/%u",
+            "AuthorizedKeysFile none\nAuthorizedKeysCommand /usr/bin/keys",
+            "AllowUsers ana\nMatch Address 192.0.2.0/24\nAllowUsers ana lending",
+        ]
+    ),
 )
 def test_an_sshd_that_may_admit_the_cluster_is_left_to_the_login(server, config):
     server.write("/etc/group", "staff:x:50:ana,lending\n")
@@ -66,18 +71,26 @@ def test_the_cluster_needs_no_terminal_for_sudo(server):
 
 @pytest.mark.parametrize(
     ("files", "culprit"),
-    [
-        ({"/usr/lib/sysctl.d/95-site.conf": " -net/ipv4/conf/all/forwarding=0\r\n"}, "/usr/lib/sysctl.d/95-site.conf"),
-        ({"/etc/sysctl.d/90-m.conf": "net.ipv4.ip_forward = 0"}, "/etc/sysctl.d/90-m.conf"),
-        ({"/etc/ufw/sysctl.conf": "net/ipv4/ip_forward=0\n"}, "/etc/ufw/sysctl.conf"),
-        ({"/etc/sysctl.d/90-hardening.conf": "net.ipv4.ip_forward = 0\n"}, None),
-        ({"/etc/sysctl.d/99-a.conf": "#net.ipv4.ip_forward = 0\n"}, None),
-        (
-            {"/etc/sysctl.d/91.conf": "net.ipv4.ip_forward = 0\n", "/run/sysctl.d/92.conf": "net.ipv4.ip_forward=1\n"},
-            None,
-        ),
-        ({"/usr/lib/sysctl.d/99.conf": "net.ipv4.ip_forward = 0\n", "/etc/sysctl.d/99.conf": ""}, None),
-    ],
+    one_then_long(
+        [
+            (
+                {"/usr/lib/sysctl.d/95-site.conf": " -net/ipv4/conf/all/forwarding=0\r\n"},
+                "/usr/lib/sysctl.d/95-site.conf",
+            ),
+            ({"/etc/sysctl.d/90-m.conf": "net.ipv4.ip_forward = 0"}, "/etc/sysctl.d/90-m.conf"),
+            ({"/etc/ufw/sysctl.conf": "net/ipv4/ip_forward=0\n"}, "/etc/ufw/sysctl.conf"),
+            ({"/etc/sysctl.d/90-hardening.conf": "net.ipv4.ip_forward = 0\n"}, None),
+            ({"/etc/sysctl.d/99-a.conf": "#net.ipv4.ip_forward = 0\n"}, None),
+            (
+                {
+                    "/etc/sysctl.d/91.conf": "net.ipv4.ip_forward = 0\n",
+                    "/run/sysctl.d/92.conf": "net.ipv4.ip_forward=1\n",
+                },
+                None,
+            ),
+            ({"/usr/lib/sysctl.d/99.conf": "net.ipv4.ip_forward = 0\n", "/etc/sysctl.d/99.conf": ""}, None),
+        ]
+    ),
 )
 def test_forwarding_has_to_outlast_a_boot(server, files, culprit):
     for path, text in files.items():
@@ -93,13 +106,15 @@ def test_a_prepared_server_gets_only_a_warning_about_forwarding(server):
 
 @pytest.mark.parametrize(
     ("bindings", "zones"),
-    [
-        ("work interface eth0\nexternal interface eth1\n", {"work"}),
-        ("internal source 192.0.0.0/8\nhome source 198.51.100.0/24\n", {"internal", "public"}),
-        ("internal source 192.0.2.64/26\ndrop source 192.0.2.66\n", {"internal", "public"}),
-        ("trusted source 192.0.0.0/16\n", {"public"}),
-        ("work source ipset:lab\nblock source ipset:scanners\n", {"work", "public"}),
-    ],
+    one_then_long(
+        [
+            ("work interface eth0\nexternal interface eth1\n", {"work"}),
+            ("internal source 192.0.0.0/8\nhome source 198.51.100.0/24\n", {"internal", "public"}),
+            ("internal source 192.0.2.64/26\ndrop source 192.0.2.66\n", {"internal", "public"}),
+            ("trusted source 192.0.0.0/16\n", {"public"}),
+            ("work source ipset:lab\nblock source ipset:scanners\n", {"work", "public"}),
+        ]
+    ),
 )
 def test_firewalld_gets_its_rules_in_the_zones_that_the_network_meets(server, bindings, zones):
     server.use_firewalld(bindings)
@@ -117,7 +132,14 @@ def test_a_pod_range_in_another_zone_of_firewalld_is_refused(server):
 
 @pytest.mark.parametrize(
     "rule",
-    ["deny in on eth0 comment 'from the campus'", "reject from 192.0.0.0/16", "deny 8000:11000/tcp", "deny log 8472"],
+    one_then_long(
+        [
+            "deny in on eth0 comment 'from the campus'",
+            "reject from 192.0.0.0/16",
+            "deny 8000:11000/tcp",
+            "deny log 8472",
+        ]
+    ),
 )
 def test_a_rule_of_ufw_that_blocks_the_cluster_is_refused_and_the_remedy_keeps_the_owners_bans(server, rule):
     server.write("/etc/ufw/rules", f"deny from 192.0.2.66\n{OWNERS_RULE}{rule}\n")
@@ -155,7 +177,7 @@ def test_ufw_is_found_in_any_language(server):
     assert "10250" in server.read("/etc/ufw/rules")
 
 
-@pytest.mark.parametrize("firewall", ["ufw", "firewalld"])
+@pytest.mark.parametrize("firewall", one_then_long(["ufw", "firewalld"]))
 def test_rights_that_are_no_longer_asked_for_stay_and_are_named_with_commands_that_remove_them(new_server, firewall):
     server, fresh = new_server(), new_server()
     if firewall == "firewalld":
@@ -203,7 +225,7 @@ def test_a_gpu_that_systemd_knows_of_outlasts_a_reload(server):
     server.succeed("check")
 
 
-@pytest.mark.parametrize("held", ["nfs-common", "libnfs"])
+@pytest.mark.parametrize("held", one_then_long(["nfs-common", "libnfs"]))
 def test_a_hold_of_the_owners_is_named_and_lasts(server, held):
     server.install(Package("libnfs"))
     server.offer(Package("libnfs", "2"), Package("nfs-common", "2", program("mount.nfs"), "Depends: libnfs (>= 2)"))
@@ -221,7 +243,7 @@ def ended(tmp_path):
     return f"file:{folder}", make_repository(folder, [plugins, *kubernetes_packages("1.34.3")], expired=True)
 
 
-@pytest.mark.parametrize("renewed_in", ["a later version", "a setting", "the owner's entry"])
+@pytest.mark.parametrize("renewed_in", one_then_long(["a later version", "a setting", "the owner's entry"]))
 def test_a_repository_with_an_expired_key_works_with_the_renewed_one(server, tmp_path, ended, renewed_in):
     url, renewed = ended
     options, key = [f"--repository={url}"], tmp_path / "mirror/elsewhere/Release.key"
@@ -245,10 +267,12 @@ def test_a_later_versions_other_key_verifies_nothing(server, template, tmp_path,
 
 @pytest.mark.parametrize(
     ("path", "entry"),
-    [
-        ("/etc/apt/sources.list", "deb [signed-by=/nowhere.asc] {}/ /\n"),
-        ("/etc/apt/sources.list.d/all.sources", "Enabled: no\r\nTypes: deb\r\nURIs: {}\r\nSuites: /\r\n"),
-    ],
+    one_then_long(
+        [
+            ("/etc/apt/sources.list", "deb [signed-by=/nowhere.asc] {}/ /\n"),
+            ("/etc/apt/sources.list.d/all.sources", "Enabled: no\r\nTypes: deb\r\nURIs: {}\r\nSuites: /\r\n"),
+        ]
+    ),
 )
 def test_the_owners_entry_for_the_repository_is_not_in_the_way(server, path, entry):
     others = server.read(path) if server.path(path).exists() else ""

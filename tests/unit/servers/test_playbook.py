@@ -13,6 +13,7 @@ import yaml
 from support.apt_repository import write_file
 from support.doc_pages import blocks_run_by, read_page
 from support.guide import LAB, PREPARE
+from support.sweeps import one_then_long
 from support.transcript import DOCS
 
 from .server import HOME, KEY, OWNERS_RULE, RECORD, REPOSITORY
@@ -176,6 +177,7 @@ def test_the_command_prepares_a_server_and_undoes_that_after_it_has_left_the_lis
     assert (leaving.state("/etc", HOME), staying.path(RECORD).exists()) == (before, True)
 
 
+@pytest.mark.long
 def test_hosts_of_one_name_in_two_sets_are_both_prepared(checkout):
     servers = checkout.list_host(), checkout.list_host()
     servers[1].write("/proc/sys/kernel/hostname", "lab-1\n")
@@ -201,7 +203,9 @@ def test_the_guide_prepares_all_servers_with_one_command_and_upgrades_one_first(
     assert [server.packages()["kubelet"][:4] for server in servers] == ["1.34", "1.35"]
 
 
-@pytest.mark.parametrize(("fault", "remedy"), [("another key", "ssh-keygen"), ("a login script that prints", "sshrc")])
+@pytest.mark.parametrize(
+    ("fault", "remedy"), one_then_long([("another key", "ssh-keygen"), ("a login script that prints", "sshrc")])
+)
 def test_a_server_is_called_prepared_only_after_a_login(checkout, fault, remedy):
     server, _ = checkout.list_host(), checkout.list_host()
     if fault == "another key":
@@ -220,7 +224,7 @@ def test_a_server_is_called_prepared_only_after_a_login(checkout, fault, remedy)
     assert output.count(PREPARED) == (2 if fault == "another key" else 1)
 
 
-@pytest.mark.parametrize("cause", ["lab-key", "check_login"])
+@pytest.mark.parametrize("cause", one_then_long(["lab-key", "check_login"]))
 def test_a_run_without_a_login_says_so(checkout, cause):
     checkout.list_host().write("/etc/ssh/sshrc", "Welcome\n")
     (checkout.home / "lab-key").unlink() if cause == "lab-key" else checkout.add_setting("check_login: false")
@@ -229,6 +233,7 @@ def test_a_run_without_a_login_says_so(checkout, cause):
     assert (code, cause in verdict, PREPARED in output) == (0, True, False), output
 
 
+@pytest.mark.long
 def test_a_port_that_only_the_administrators_ssh_knows_fails_the_login(checkout):
     checkout.list_host()
     checkout.list_host(infrastructure={"address": "192.0.2.42", "port": 2222})
@@ -240,7 +245,9 @@ def test_a_port_that_only_the_administrators_ssh_knows_fails_the_login(checkout)
     assert (hosts, "port: 2222" in output) == ({"lab-1": ["changed", "failed"], "lab-2": ["changed"]}, True), output
 
 
-@pytest.mark.parametrize(("missing", "naming"), [("key", "lab-key.pub"), ("version", "preparation.yaml")])
+@pytest.mark.parametrize(
+    ("missing", "naming"), one_then_long([("key", "lab-key.pub"), ("version", "preparation.yaml")])
+)
 def test_a_missing_key_or_version_is_named_and_stops_everything(checkout, missing, naming):
     checkout.list_host()
     write_file(checkout.home / "bin/kubectl", "#!/bin/sh\nexit 1\n")
@@ -270,6 +277,7 @@ def test_ansibles_check_mode_changes_nothing(checkout):
     assert server.state() == prepared != before
 
 
+@pytest.mark.long
 def test_the_settings_reach_the_server(checkout):
     server = checkout.list_host(labels={"workstation-login": "ana"})
     (checkout.home / "lab.yaml").rename(checkout.home / "racks.yaml")
@@ -292,12 +300,14 @@ def test_the_settings_reach_the_server(checkout):
 
 @pytest.mark.parametrize(
     ("setting", "options", "naming"),
-    [
-        ("network: 10.0.0.0/8", "", "setting network."),
-        ("", "-e only=lab-9", "has: lab-1"),
-        ("", "-e comand=check", "no option comand"),
-        ("", "-e command=chek", "check, apply or undo"),
-    ],
+    one_then_long(
+        [
+            ("network: 10.0.0.0/8", "", "setting network."),
+            ("", "-e only=lab-9", "has: lab-1"),
+            ("", "-e comand=check", "no option comand"),
+            ("", "-e command=chek", "check, apply or undo"),
+        ]
+    ),
 )
 def test_a_misspelt_name_stops_everything(checkout, setting, options, naming):
     server = checkout.list_host()
@@ -308,7 +318,7 @@ def test_a_misspelt_name_stops_everything(checkout, setting, options, naming):
 
 
 @pytest.mark.parametrize("name", ["lab.yaml", "preparation.yaml"])
-@pytest.mark.parametrize(("addition", "encoding"), [("\tkind: [", "utf-8"), ("# ä", "utf-32-le")])
+@pytest.mark.parametrize(("addition", "encoding"), one_then_long([("\tkind: [", "utf-8"), ("# ä", "utf-32-le")]))
 def test_a_file_that_cannot_be_read_is_named_and_stops_everything(checkout, name, addition, encoding):
     server = checkout.list_host()
     before = server.state()

@@ -5,7 +5,7 @@ import signal
 import pytest
 
 from support.releases import PREPARING_RELEASES
-from support.sweeps import ends_then_long
+from support.sweeps import ends_then_long, one_then_long
 
 from .server import HOME, KEY, RECORD
 
@@ -68,7 +68,7 @@ def test_a_server_that_was_prepared_by_hand_and_has_no_record_is_left_alone(serv
 
 
 @pytest.mark.parametrize("completed", [False, True])
-@pytest.mark.parametrize("step", ["packages", "restart", "reload"])
+@pytest.mark.parametrize("step", one_then_long(["packages", "restart", "reload"]))
 def test_a_step_that_0_9_0_has_left_pending_is_completed_or_undone(server, step, completed):
     before = server.state(*RESTORED)
     pending = server.path(f"{RECORD}/pending/{step}")
@@ -112,13 +112,15 @@ def test_a_user_whose_home_is_gone_gets_one_on_the_servers_own_disk(server):
 
 @pytest.mark.parametrize(
     ("by_hand", "release", "left"),
-    [
-        (False, "0.9.0", ["job", "mine"]),
-        (True, "0.10.0", ["job", "mine"]),
-        (True, "0.11.0", ["job", "mine"]),
-        (False, "0.10.0", ["mine"]),
-        (False, "0.11.0", ["mine"]),
-    ],
+    one_then_long(
+        [
+            (False, "0.9.0", ["job", "mine"]),
+            (True, "0.10.0", ["job", "mine"]),
+            (True, "0.11.0", ["job", "mine"]),
+            (False, "0.10.0", ["mine"]),
+            (False, "0.11.0", ["mine"]),
+        ]
+    ),
 )
 def test_images_stay_if_the_record_cannot_tell_them_from_the_owners(server, by_hand, release, left):
     server.write("/var/lib/containerd/images/mine")
@@ -132,7 +134,7 @@ def test_images_stay_if_the_record_cannot_tell_them_from_the_owners(server, by_h
     assert server.shell("ctr --namespace k8s.io images list --quiet").split() == left
 
 
-@pytest.mark.parametrize("line", ["version 5", "kernel-argument quiet"])
+@pytest.mark.parametrize("line", one_then_long(["version 5", "kernel-argument quiet"]))
 def test_a_record_of_a_later_release_is_refused(server, line):
     server.succeed("apply")
     server.write(f"{RECORD}/changes", f"{line}\n{server.read(f'{RECORD}/changes')}")

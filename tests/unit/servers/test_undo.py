@@ -3,6 +3,7 @@
 import pytest
 
 from support.apt_repository import Package
+from support.sweeps import one_then_long
 
 from .server import CONFIG, DOCKERS_CONFIG, FORWARDING, HOME, OWNERS_RULE, RECORD, kubernetes_packages
 
@@ -13,7 +14,7 @@ STAYING = {"conntrack", "nfs-common"}
 POD_RANGE = "--pod-range=10.244.0.0/16"
 
 
-@pytest.mark.parametrize("ways", ["script", "hand", "hand script"])
+@pytest.mark.parametrize("ways", one_then_long(["script", "hand", "hand script"]))
 def test_a_server_that_was_lent_is_as_before(server, ways):
     server.path("/etc/apt/keyrings").mkdir()
     before = server.state(*RESTORED)
@@ -48,7 +49,7 @@ def test_the_first_record_outlasts_later_runs(server):
     assert server.state("/etc") == before
 
 
-@pytest.mark.parametrize("by_hand", [False, True])
+@pytest.mark.parametrize("by_hand", one_then_long([False, True]))
 def test_what_the_owner_has_changed_since_stays_and_is_named(server, by_hand):
     if by_hand:
         server.prepare_by_hand()
@@ -85,14 +86,16 @@ def test_what_the_owner_had_before_stays(server):
 
 @pytest.mark.parametrize(
     ("owners_rule", "stays"),
-    [
-        ("allow 8022/tcp", True),
-        ("deny 22/tcp", True),
-        ("allow 80 comment 'not ssh'", True),
-        ("limit OpenSSH", False),
-        ("allow from 10.0.0.0/8", False),
-        ("allow from 10.0.0.0/8 to any port 22", False),
-    ],
+    one_then_long(
+        [
+            ("allow 8022/tcp", True),
+            ("deny 22/tcp", True),
+            ("allow 80 comment 'not ssh'", True),
+            ("limit OpenSSH", False),
+            ("allow from 10.0.0.0/8", False),
+            ("allow from 10.0.0.0/8 to any port 22", False),
+        ]
+    ),
 )
 def test_the_last_rule_that_admits_ssh_stays(server, owners_rule, stays):
     server.succeed("apply")
@@ -115,12 +118,14 @@ def test_firewalld_gets_its_rules_at_once_and_for_later_and_keeps_the_owners(ser
 
 @pytest.mark.parametrize(
     "path",
-    [
-        "/var/log/containers/nginx/access.log",
-        "/var/log/containers/shop.log",
-        "/var/log/pods/shop_backup_2024/0.log",
-        "/var/lib/containerd/images/mine",
-    ],
+    one_then_long(
+        [
+            "/var/log/containers/nginx/access.log",
+            "/var/log/containers/shop.log",
+            "/var/log/pods/shop_backup_2024/0.log",
+            "/var/lib/containerd/images/mine",
+        ]
+    ),
 )
 def test_what_the_owner_has_in_the_kubelets_places_stays(server, path):
     server.write(path)

@@ -61,6 +61,7 @@ def test_an_environment_that_fits_is_kept_also_behind_a_link(checkout, tmp_path)
     assert demo(tmp_path / "link") == (checkout, True)
 
 
+@pytest.mark.long
 @pytest.mark.costly
 def test_a_copied_or_moved_checkout_runs_its_own_code(checkout, tmp_path):
     copy = shutil.copytree(checkout, tmp_path / "copy", symlinks=True)
@@ -77,6 +78,7 @@ def test_a_link_to_the_environment_of_another_checkout_is_replaced_and_that_one_
     assert demo(checkout) == (checkout, True)
 
 
+@pytest.mark.long
 @pytest.mark.costly
 @pytest.mark.parametrize("successor", [None, "#!/bin/sh\necho 3.99.0\n"], ids=["removed", "upgraded"])
 def test_the_environment_is_made_again_if_its_interpreter_has_changed(checkout, tmp_path, successor):

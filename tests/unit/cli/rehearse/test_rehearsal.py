@@ -242,6 +242,7 @@ def give_workers(theatre, number):
     theatre.rig.do(theatre.client.create(DEPLOYMENTS, {"metadata": account, "spec": spec}))
 
 
+@pytest.mark.long
 @pytest.mark.costly
 @pytest.mark.contract("H8")
 def test_forty_servers_take_less_than_twice_the_time_of_one(theatre):

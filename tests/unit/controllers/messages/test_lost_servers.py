@@ -11,6 +11,7 @@ from support.health_check import health_check
 from support.messages import lent_with_messages
 from support.nights import SCHEDULES, SSH
 from support.rare_timers import RARE_CLOCK_CHECKS, slow_down_timers
+from support.sweeps import one_then_long
 
 pytestmark = [pytest.mark.virtual_time, pytest.mark.costly, pytest.mark.contract("G11.2")]
 
@@ -36,7 +37,7 @@ async def off_since(minute, secret, *, until, replaced=False):
         yield night, post
 
 
-@pytest.mark.parametrize(("minute", "replaced"), [(30, False), (20 * HOUR, True)])
+@pytest.mark.parametrize(("minute", "replaced"), one_then_long([(30, False), (20 * HOUR, True)]))
 async def test_it_is_told_after_three_days_and_neither_the_close_nor_a_confirmation_ends_that(
     tmp_path, minute, replaced
 ):
@@ -74,7 +75,7 @@ async def test_desks_that_go_off_during_one_day_share_a_message_which_a_new_addr
         assert [title for title in post.titles("chat") if "days" in title] == [message.title]
 
 
-@pytest.mark.parametrize("switched_on", [True, False])
+@pytest.mark.parametrize("switched_on", one_then_long([True, False]))
 async def test_windows_that_it_misses_afterwards_are_told_only_if_they_have_another_cause(tmp_path, switched_on):
     async with off_since(30, tmp_path, until="thu 07:00") as (night, post):
         await night.until(3 * DAY + 8 * HOUR)
@@ -99,7 +100,7 @@ async def test_it_ends_when_the_server_is_ready_again_in_the_same_window(tmp_pat
         assert post.counts() == {"chat": 2}
 
 
-@pytest.mark.parametrize("replaced", [False, True])
+@pytest.mark.parametrize("replaced", one_then_long([False, True]))
 async def test_a_desk_that_is_off_for_as_long_as_a_weekend_is_told_to_nobody(tmp_path, replaced):
     # As from 16:00 on Friday to 09:00 on Monday.
     async with off_since(30, tmp_path, until="wed 17:00", replaced=replaced) as (night, post):

@@ -6,6 +6,7 @@ from datetime import datetime, timedelta
 import pytest
 
 from support.schedule_kinds import MANUAL, body, composite, daily, grant, key_of, mirror, ref, switch
+from support.sweeps import one_then_long
 from unit.cli.timeline.samples import shown, write
 
 pytestmark = pytest.mark.contract("C6.3", "C6.4")
@@ -217,7 +218,7 @@ async def test_a_market_that_fails_to_open_does_not_lend_again_after_the_margin(
 
 
 @pytest.mark.costly
-@pytest.mark.parametrize("exchange", ["XNYS", "XLON", "XHKG"])
+@pytest.mark.parametrize("exchange", one_then_long(["XNYS", "XLON", "XHKG"]))
 def test_every_session_of_a_year_has_the_margin_directly_nested_and_mirrored(tmp_path, exchange):
     source = body("CapitalMarketsSchedule", "market", {"exchange": exchange, "breaks": "GiveBack"})
     ours, group = mirror("ours", source), composite("group", any=[source])
