@@ -5,8 +5,8 @@ simulated providers and `fivespot manager` under the shipped rights. A test take
 ``rig`` or ``environment.namespace``.
 
 Cluster API takes its time (it retries a drain every 20 seconds), so tests marked ``together`` run concurrently, in
-threads: all of one module begin when the first of them is due. Such a test takes ``environment`` and its parameters,
-no other fixture, and keeps to namespaces of its own.
+threads: all of one module are queued when the first of them is due. Such a test takes ``environment`` and its
+parameters, no other fixture, and keeps to namespaces of its own.
 """
 
 from __future__ import annotations
@@ -28,6 +28,8 @@ from support.rig import Rig
 pytest.register_assert_rewrite("e2e.cases")
 
 _RUNS = pytest.StashKey[dict[str, "Future[None]"]]()
+_AT_ONCE = 5
+"""More tests would keep each other from meeting their time limits on a busy machine, as they share one API server."""
 
 
 def pytest_itemcollected(item: pytest.Item) -> None:
@@ -50,13 +52,13 @@ def pytest_collection_finish(session: pytest.Session) -> None:
 
 @pytest.hookimpl(tryfirst=True)
 def pytest_pyfunc_call(pyfuncitem: pytest.Function) -> bool | None:
-    """Runs all tests of a module that are marked ``together`` at once, and reports each under its own name."""
+    """Runs the tests of a module that are marked ``together`` side by side, and reports each under its own name."""
     if pyfuncitem.get_closest_marker("together") is None:
         return None
     runs = pyfuncitem.session.stash.setdefault(_RUNS, {})
     if pyfuncitem.nodeid not in runs:
         companions = [item for item in pyfuncitem.session.items if _goes_with(item, pyfuncitem)]
-        pool = ThreadPoolExecutor(max_workers=len(companions), thread_name_prefix="together")
+        pool = ThreadPoolExecutor(max_workers=_AT_ONCE, thread_name_prefix="together")
         environment = pyfuncitem.funcargs["environment"]
         for item in companions:
             assert isinstance(item, pytest.Function)
