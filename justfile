@@ -56,7 +56,7 @@ test *ARGS:
     @{{ just }} _beside-lint {{ just }} _tests "$@"
     @PYTHONPATH="$PYTHONPATH:tests" python -m support.contract_page
 
-# The costly tests, and those on a real control plane, Cluster API and node: about 55 minutes once built; arguments go to pytest
+# The costly tests, and those on a real control plane, Cluster API and node: up to about an hour once built; arguments go to pytest
 test-real *ARGS: build-controlplane
     @python -m compileall -qq -j 0 fivespot tools
     @pytest --server real -m "(server or programs or costly) and not alone" -n {{ server_jobs }} {{ by_file }} "$@"
