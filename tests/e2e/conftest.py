@@ -28,7 +28,7 @@ from support.rig import Rig
 pytest.register_assert_rewrite("e2e.cases")
 
 _RUNS = pytest.StashKey[dict[str, "Future[None]"]]()
-_AT_ONCE = 5
+_CONCURRENT_TESTS = 5
 """More tests would keep each other from meeting their time limits on a busy machine, as they share one API server."""
 
 
@@ -58,7 +58,7 @@ def pytest_pyfunc_call(pyfuncitem: pytest.Function) -> bool | None:
     runs = pyfuncitem.session.stash.setdefault(_RUNS, {})
     if pyfuncitem.nodeid not in runs:
         companions = [item for item in pyfuncitem.session.items if _goes_with(item, pyfuncitem)]
-        pool = ThreadPoolExecutor(max_workers=_AT_ONCE, thread_name_prefix="together")
+        pool = ThreadPoolExecutor(max_workers=_CONCURRENT_TESTS, thread_name_prefix="together")
         environment = pyfuncitem.funcargs["environment"]
         for item in companions:
             assert isinstance(item, pytest.Function)

@@ -16,6 +16,8 @@ WORKSTATION = "--workstation=ana"
 STRIDE = 10
 """Each test takes every tenth moment, and ``./dev prove long`` takes the others."""
 FIRST_MOMENTS = one_then_long(range(STRIDE))
+LEAST_MOMENTS = 13
+"""A run that ends sooner shows that the stand-ins no longer offer their moments to kill it."""
 
 
 def outcome(server):
@@ -29,7 +31,7 @@ def killed_servers(new_server, first, command, prepare=lambda _: None):
         prepare(server)
         run = server.run(command, WORKSTATION, killed_at=moment)
         if run.code != -signal.SIGKILL:
-            assert (run.code, moment > 12) == (0, True), run.output
+            assert (run.code, moment >= LEAST_MOMENTS) == (0, True), run.output
             return
         yield server
 

@@ -5,7 +5,7 @@ import re
 import pytest
 
 from support.apt_repository import Package, make_repository, write_file
-from support.sweeps import one_then_long
+from support.sweeps import first, one_then_long
 
 from .server import CONFIG, KEY, OWNERS_RULE, SSHD_CONFIG, kubernetes_packages, program
 
@@ -71,15 +71,16 @@ def test_the_cluster_needs_no_terminal_for_sudo(server):
 
 @pytest.mark.parametrize(
     ("files", "culprit"),
-    one_then_long(
+    first(
+        2,
         [
             (
                 {"/usr/lib/sysctl.d/95-site.conf": " -net/ipv4/conf/all/forwarding=0\r\n"},
                 "/usr/lib/sysctl.d/95-site.conf",
             ),
+            ({"/etc/sysctl.d/90-hardening.conf": "net.ipv4.ip_forward = 0\n"}, None),
             ({"/etc/sysctl.d/90-m.conf": "net.ipv4.ip_forward = 0"}, "/etc/sysctl.d/90-m.conf"),
             ({"/etc/ufw/sysctl.conf": "net/ipv4/ip_forward=0\n"}, "/etc/ufw/sysctl.conf"),
-            ({"/etc/sysctl.d/90-hardening.conf": "net.ipv4.ip_forward = 0\n"}, None),
             ({"/etc/sysctl.d/99-a.conf": "#net.ipv4.ip_forward = 0\n"}, None),
             (
                 {
@@ -89,7 +90,8 @@ def test_the_cluster_needs_no_terminal_for_sudo(server):
                 None,
             ),
             ({"/usr/lib/sysctl.d/99.conf": "net.ipv4.ip_forward = 0\n", "/etc/sysctl.d/99.conf": ""}, None),
-        ]
+        ],
+        pytest.mark.long,
     ),
 )
 def test_forwarding_has_to_outlast_a_boot(server, files, culprit):

@@ -5,7 +5,7 @@ import signal
 import pytest
 
 from support.releases import PREPARING_RELEASES
-from support.sweeps import ends_then_long, one_then_long
+from support.sweeps import ends_then_long, first, one_then_long
 
 from .server import HOME, KEY, RECORD
 
@@ -112,14 +112,16 @@ def test_a_user_whose_home_is_gone_gets_one_on_the_servers_own_disk(server):
 
 @pytest.mark.parametrize(
     ("by_hand", "release", "left"),
-    one_then_long(
+    first(
+        2,
         [
             (False, "0.9.0", ["job", "mine"]),
+            (False, "0.11.0", ["mine"]),
             (True, "0.10.0", ["job", "mine"]),
             (True, "0.11.0", ["job", "mine"]),
             (False, "0.10.0", ["mine"]),
-            (False, "0.11.0", ["mine"]),
-        ]
+        ],
+        pytest.mark.long,
     ),
 )
 def test_images_stay_if_the_record_cannot_tell_them_from_the_owners(server, by_hand, release, left):

@@ -3,7 +3,7 @@
 import pytest
 
 from support.apt_repository import Package
-from support.sweeps import one_then_long
+from support.sweeps import first, one_then_long
 
 from .server import CONFIG, DOCKERS_CONFIG, FORWARDING, HOME, OWNERS_RULE, RECORD, kubernetes_packages
 
@@ -86,15 +86,17 @@ def test_what_the_owner_had_before_stays(server):
 
 @pytest.mark.parametrize(
     ("owners_rule", "stays"),
-    one_then_long(
+    first(
+        2,
         [
             ("allow 8022/tcp", True),
+            ("limit OpenSSH", False),
             ("deny 22/tcp", True),
             ("allow 80 comment 'not ssh'", True),
-            ("limit OpenSSH", False),
             ("allow from 10.0.0.0/8", False),
             ("allow from 10.0.0.0/8 to any port 22", False),
-        ]
+        ],
+        pytest.mark.long,
     ),
 )
 def test_the_last_rule_that_admits_ssh_stays(server, owners_rule, stays):
@@ -118,14 +120,12 @@ def test_firewalld_gets_its_rules_at_once_and_for_later_and_keeps_the_owners(ser
 
 @pytest.mark.parametrize(
     "path",
-    one_then_long(
-        [
-            "/var/log/containers/nginx/access.log",
-            "/var/log/containers/shop.log",
-            "/var/log/pods/shop_backup_2024/0.log",
-            "/var/lib/containerd/images/mine",
-        ]
-    ),
+    [
+        "/var/log/containers/nginx/access.log",
+        "/var/log/containers/shop.log",
+        "/var/log/pods/shop_backup_2024/0.log",
+        "/var/lib/containerd/images/mine",
+    ],
 )
 def test_what_the_owner_has_in_the_kubelets_places_stays(server, path):
     server.write(path)

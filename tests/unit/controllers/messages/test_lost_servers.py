@@ -75,7 +75,7 @@ async def test_desks_that_go_off_during_one_day_share_a_message_which_a_new_addr
         assert [title for title in post.titles("chat") if "days" in title] == [message.title]
 
 
-@pytest.mark.parametrize("switched_on", one_then_long([True, False]))
+@pytest.mark.parametrize("switched_on", [True, False])
 async def test_windows_that_it_misses_afterwards_are_told_only_if_they_have_another_cause(tmp_path, switched_on):
     async with off_since(30, tmp_path, until="thu 07:00") as (night, post):
         await night.until(3 * DAY + 8 * HOUR)
