@@ -20,6 +20,8 @@ _TOOLS = (
     "sh awk base64 cat cksum env find grep gzip install ln mkdir mkfifo mv od readlink rm rmdir sed sort stat touch tr "
     "xargs"
 )
+_FIRST_WAIT, _LONGEST_WAIT = 0.004, 0.064
+"""Seconds between two looks at the scripts. A look costs CPU time, so a busy machine must not cause more of them."""
 _STAND_IN = """
 call=$FIVESPOT_HOST_ROOT/calls/$$
 printf '%s\\0' "${0##*/}" "$@" >"$call.arguments"
@@ -107,11 +109,20 @@ class Scripts:
 
     def settle(self) -> None:
         """Answer calls until every script has ended or waits for time to pass."""
-        # The states of several processes cannot be read at one instant, hence the second look.
-        while not (self._all_wait() and self._all_wait()) or select.select([self._queue], [], [], 0)[0]:
-            while select.select([self._queue], [], [], 0.004)[0]:
+        wait = _FIRST_WAIT
+        while True:
+            if self._has_call(wait):
                 for pid in os.read(self._queue, 4096).split():
                     self._answer(int(pid))
+                wait = _FIRST_WAIT
+            # The states of several processes cannot be read at one instant, hence the second look.
+            elif self._all_wait() and self._all_wait() and not self._has_call(0):
+                return
+            else:
+                wait = min(2 * wait, _LONGEST_WAIT)
+
+    def _has_call(self, timeout: float) -> bool:
+        return bool(select.select([self._queue], [], [], timeout)[0])
 
     def _all_wait(self) -> bool:
         family = _family(process.pid for process in self._running if process.poll() is None)
@@ -155,9 +166,18 @@ class _Activity(NamedTuple):
     children: list[int]
 
 
+def _read(pid: int, name: str) -> str:
+    """Read a small file of a process, at a fraction of the cost of ``Path.read_text``."""
+    descriptor = os.open(f"/proc/{pid}/{name}", os.O_RDONLY)
+    try:
+        return os.read(descriptor, 8192).decode()
+    finally:
+        os.close(descriptor)
+
+
 def _read_activity(pid: int) -> _Activity:
-    status = Path(f"/proc/{pid}/status").read_text()
-    children = Path(f"/proc/{pid}/task/{pid}/children").read_text()
+    status = _read(pid, "status")
+    children = _read(pid, f"task/{pid}/children")
     return _Activity(
         state=re.search(r"State:\s(\w)", status)[1],
         context_switches=re.findall(r"ctxt_switches:\s(\d+)", status),
@@ -175,7 +195,7 @@ def _reads_a_pipe(pid: int) -> bool:
 def _is_runnable(pid: int) -> bool:
     """A shell that is preempted while it looks for ended children has the state S, but only waits for a core."""
     try:
-        return Path(f"/proc/{pid}/syscall").read_text().startswith("running")
+        return _read(pid, "syscall").startswith("running")
     except PermissionError:
         # Where ptrace is forbidden, the state has to do.
         return False
