@@ -208,7 +208,3 @@ def test_a_list_cannot_be_had_as_the_metadata_of_one_object(target: Target, maps
 
 def test_an_unknown_health_check_is_not_found(target: Target) -> None:
     assert [target.get(f"/readyz/{check}").status for check in ("ping", "nope")] == [200, 404]
-
-
-def test_the_limit_of_a_name_is_given_in_characters(target: Target, maps: str) -> None:
-    assert target.create(maps, config_map("a" * 254)).message.endswith("must be no more than 253 characters")

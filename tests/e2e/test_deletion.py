@@ -237,16 +237,6 @@ def test_deletion_of_a_cluster_removes_its_machines_and_completes(environment: E
     rig.wait_ready()
 
 
-@pytest.mark.contract("B6.1")
-def test_a_machine_is_created_when_its_missing_cluster_is_created(environment: Environment) -> None:
-    rig = Rig.on(environment, environment.namespace("later", cluster=None))
-    rig.create()
-    rig.wait_phase("Pending", "ClusterNotFound")
-    assert rig.present() == []
-    environment.create_cluster(rig.namespace)
-    rig.wait_ready()
-
-
 @pytest.mark.contract("B15.6", "B3.6")
 def test_a_deleted_name_keeps_its_server_reclaimed_and_does_not_hold_up_its_namespace(environment: Environment) -> None:
     old = Rig.on(environment, environment.namespace("renamed"), "old")

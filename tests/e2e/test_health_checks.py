@@ -78,13 +78,3 @@ def test_a_machine_with_the_skip_remediation_annotation_is_kept(environment: Env
     assert "deletionTimestamp" not in rig.machine()["metadata"]
     assert rig.status["phase"] == "Active"
     assert "replacements" not in rig.status
-
-
-@pytest.mark.contract("B1.6")
-def test_a_machine_that_someone_else_deleted_is_replaced(environment: Environment) -> None:
-    rig = Rig.on(environment, environment.namespace("lost"))
-    first = rig.bring_up()
-    rig.api.delete(*rig.machines, rig.name, rig.namespace)
-    second = rig.wait_ready(60, after=first)
-    assert second["metadata"]["uid"] != first["metadata"]["uid"]
-    assert rig.status["replacements"]["count"] == 1

@@ -12,7 +12,7 @@ pytestmark = pytest.mark.together
 HOOKS = "machine.cluster.x-k8s.io/backup"
 
 
-@pytest.mark.contract("B1.14", "B2.6")
+@pytest.mark.contract("B1.14", "B1.15", "B2.6")
 def test_the_kill_switch_deletes_without_drain_or_grace(environment: Environment) -> None:
     kill_switch.the_kill_switch_deletes_without_drain_or_grace(environment)
 

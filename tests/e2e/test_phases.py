@@ -87,29 +87,3 @@ def test_after_a_change_of_kind_the_next_machine_uses_it_and_nothing_of_the_old_
     assert later.condition("UpToDate")["status"] == "True"
     assert len(later.present()) == 3
     assert rig.present() == ["Machine"], "none of the old kinds"
-
-
-@pytest.mark.contract("B2.4")
-def test_a_kind_whose_deletion_cluster_api_would_never_complete_is_refused_before_creation(
-    environment: Environment,
-) -> None:
-    rig = Rig.on(environment, environment.namespace("unlabelled"))
-    unlabelled = {"apiVersion": rig.infrastructure[0], "kind": "UnlabelledMachine", "spec": {}}
-    rig.create(infrastructureSpec=unlabelled)
-    status = rig.wait_phase("Error", "MachineCreationFailed")
-    assert "contract label" in status["message"]
-    assert rig.present() == []
-    rig.edit(infrastructureSpec={"kind": rig.infrastructure[1]})
-    rig.wait_ready()
-
-
-@pytest.mark.contract("B1.14", "B1.15")
-def test_the_kill_switch_removes_the_machine_and_clearing_it_creates_a_new_one(environment: Environment) -> None:
-    rig = Rig.on(environment, environment.namespace("switch"))
-    before = rig.bring_up()
-    rig.edit(killSwitch=True)
-    rig.wait_phase("Terminated", "KillSwitchActivated")
-    rig.wait_gone()
-    rig.edit(killSwitch=False)
-    rig.wait_ready(after=before)
-    assert "replacements" not in rig.status

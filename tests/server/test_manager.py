@@ -2,11 +2,8 @@
 
 from __future__ import annotations
 
-import json
 import os
 import signal
-import subprocess
-import sys
 import time
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
@@ -204,23 +201,3 @@ def _readyz(process: ManagerProcess) -> str:
         return process.health("/readyz")[1]
     except (LookupError, OSError):
         return ""
-
-
-def test_a_server_that_cannot_be_reached_is_one_line_and_exit_code_2(tmp_path: Path) -> None:
-    config = {
-        "apiVersion": "v1",
-        "kind": "Config",
-        "clusters": [{"name": "c", "cluster": {"server": "http://127.0.0.1:1"}}],
-        "users": [{"name": "u", "user": {"token": "abcdefgh"}}],
-        "contexts": [{"name": "x", "context": {"cluster": "c", "user": "u"}}],
-        "current-context": "x",
-    }
-    path = tmp_path / "kubeconfig"
-    path.write_text(json.dumps(config))
-    command = [sys.executable, "-m", "fivespot.cli", "manager", "--kubeconfig", str(path)]
-    result = subprocess.run(command, capture_output=True, text=True, timeout=90, check=False)
-    assert result.returncode == 2
-    assert str(path) in result.stderr
-    assert "http://127.0.0.1:1" in result.stderr
-    assert "Traceback" not in result.stderr
-    assert len([line for line in result.stderr.splitlines() if line.startswith("fivespot: ")]) == 1

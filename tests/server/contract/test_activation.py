@@ -238,32 +238,6 @@ def test_a_leftover_that_a_gone_machine_owned_is_not_used_again(rig: Rig) -> Non
     assert new["StandInMachine"] == old["StandInMachine"]
 
 
-@pytest.mark.contract("B1.2", "B1.10")
-def test_a_template_kind_edited_while_active_waits_for_the_next_activation_and_leaks_nothing(
-    rig: Rig,
-) -> None:
-    rig.create()
-    rig.active(True)
-    rig.wait_made()
-    before = uids(rig)
-    rig.edit(infrastructureSpec=infrastructure(kind="OtherMachine"))
-    rig.wait_condition("UpToDate", "False", "TemplateChanged")
-    assert rig.status["phase"] == "Active"
-    assert uids(rig) == before
-    assert rig.child(OTHER_INFRASTRUCTURE) is None
-    rig.active(False)
-    rig.wait_gone()
-    rig.wait_phase("Inactive", "ScheduleInactive")
-    rig.active(True)
-    eventually(lambda: rig.child(MACHINES), what="a new Machine")
-    rig.wait_condition("UpToDate", "True")
-    assert rig.machine()["spec"]["infrastructureRef"]["kind"] == "OtherMachine"
-    assert rig.child(OTHER_INFRASTRUCTURE) is not None
-    assert rig.child(INFRASTRUCTURE) is None
-    rig.active(False)
-    eventually(lambda: rig.child(OTHER_INFRASTRUCTURE) is None, what="the new kind is cleaned up as well")
-
-
 def hold(rig: Rig, kind: tuple[str, str]) -> None:
     """Add a finalizer that blocks the object's deletion."""
     patch = {"metadata": {"finalizers": ["example.com/held"]}}

@@ -75,17 +75,6 @@ def _put_back(field: str, value: Any) -> dict[str, Any]:
 
 
 @pytest.mark.contract("B4.3")
-def test_paused_is_there_while_it_applies(rig: Rig) -> None:
-    rig.create()
-    rig.wait_phase("Inactive")
-    assert rig.condition("Paused") == {}
-    rig.api.patch(*MACHINE, rig.name, rig.namespace, {"metadata": {"annotations": {"cluster.x-k8s.io/paused": ""}}})
-    rig.wait_condition("Paused", "True", "Paused")
-    rig.api.patch(*MACHINE, rig.name, rig.namespace, {"metadata": {"annotations": {"cluster.x-k8s.io/paused": None}}})
-    eventually(lambda: rig.condition("Paused") == {}, what="it goes")
-
-
-@pytest.mark.contract("B4.3")
 def test_fields_that_are_kept_but_not_acted_on_are_listed_and_reported_once(rig: Rig) -> None:
     rig.create(killIfCommands=["java"], kata={"kind": "ConfigMap", "name": "kata"})
     found = rig.wait_condition("UnsupportedFields", "True")

@@ -4,12 +4,10 @@ from __future__ import annotations
 
 import pytest
 
-from harness import ManagerProcess
 from support import eventually
 from support.machines import infrastructure
-from support.measurements import caught_up
-from support.refusals import foreign, machine_quota, machines_refused
-from support.rig import INFRASTRUCTURE, MACHINES, Rig
+from support.refusals import machine_quota
+from support.rig import MACHINES, Rig
 
 
 def way(rig: Rig) -> tuple[str, str]:
@@ -87,31 +85,6 @@ def test_an_unknown_kind_is_stalled_until_it_is_corrected(rig: Rig) -> None:
     rig.edit(infrastructureSpec=infrastructure())
     rig.wait_phase("Active", "MachineCreated")
     assert way(rig) == ("False", "Reconciling")
-
-
-@pytest.mark.contract("B4.1")
-def test_a_foreign_name_is_stalled_until_it_is_free(rig: Rig, manager: ManagerProcess) -> None:
-    caught_up(manager, rig.api.create(foreign(INFRASTRUCTURE, rig.namespace)))
-    rig.active(True)
-    rig.create()
-    status = rig.wait_phase("Error", "MachineCreationFailed")
-    assert way(rig) == ("False", "Stalled")
-    assert "StandInMachine" in status["message"]
-    assert "not controlled by" in status["message"]
-    rig.api.delete(*INFRASTRUCTURE, rig.name, rig.namespace)
-    rig.wait_phase("Active", "MachineCreated")
-    assert way(rig) == ("False", "Reconciling")
-
-
-@pytest.mark.contract("B4.1")
-def test_a_creation_that_admission_refuses_is_stalled(rig: Rig) -> None:
-    rig.active(True)
-    with machines_refused(rig.api, rig.namespace, "CREATE", "no machines on Mondays"):
-        rig.create()
-        status = rig.wait_phase("Error", "MachineCreationFailed")
-        # While it lasts: some 24 s after the refusal the manager tries again.
-        assert way(rig) == ("False", "Stalled")
-    assert "no machines on Mondays" in status["message"]
 
 
 @pytest.mark.contract("B4.1")

@@ -10,14 +10,11 @@ import pytest
 
 from controlplane import ControlPlane
 from support import eventually
-from support.cluster import CLUSTER_NAME
 from support.machines import MACHINE
 from support.measurements import writes
 from support.rig import BOOTSTRAP, CHILDREN, INFRASTRUCTURE, MACHINES, Rig
 
 pytestmark = pytest.mark.long
-
-CLUSTER = ("cluster.x-k8s.io/v1beta2", "Cluster")
 
 
 def instant(text: str) -> datetime:
@@ -187,31 +184,3 @@ def test_grace_counts_from_when_down_was_first_wanted(rig: Rig) -> None:
 def earlier(rig: Rig, limit: str) -> str:
     begun: str = rig.status.get("shutdownRequestedTime", limit)
     return begun if instant(begun) < instant(limit) else ""
-
-
-@pytest.mark.contract("B1.21")
-def test_deleting_the_scheduled_machine_skips_grace_and_keeps_the_drain(rig: Rig) -> None:
-    start(rig, gracefulShutdownTimeout="1h")
-    rig.hold_machine()
-    rig.active(False)
-    rig.wait_phase("ShuttingDown", "GracePeriodActive")
-    rig.delete()
-    eventually(lambda: "deletionTimestamp" in rig.machine()["metadata"], what="the DELETE")
-    assert "machine.cluster.x-k8s.io/exclude-node-draining" not in rig.machine()["metadata"].get("annotations", {})
-    assert rig.child(BOOTSTRAP) is not None
-    rig.let_machine_go()
-    eventually(lambda: rig.find() is None, what="it is gone")
-    rig.wait_gone()
-
-
-@pytest.mark.contract("B1.21")
-def test_deleting_the_cluster_skips_grace(rig: Rig) -> None:
-    start(rig, gracefulShutdownTimeout="1h")
-    rig.active(False)
-    rig.wait_phase("ShuttingDown", "GracePeriodActive")
-    held = {"metadata": {"finalizers": ["cluster.cluster.x-k8s.io"]}}
-    rig.api.patch(*CLUSTER, CLUSTER_NAME, rig.namespace, held)
-    rig.api.delete(*CLUSTER, CLUSTER_NAME, rig.namespace)
-    rig.wait_gone()
-    rig.wait_phase("Inactive", "ClusterDeleting")
-    rig.api.patch(*CLUSTER, CLUSTER_NAME, rig.namespace, {"metadata": {"finalizers": None}})

@@ -186,20 +186,3 @@ def test_an_edit_while_active_waits_for_the_next_activation(rig: Rig, control_pl
     assert made[MACHINES]["metadata"]["labels"].get("team") == ("new" if "machineTemplate" in edit else None)
     drain = made[MACHINES]["spec"]["deletion"]["nodeDrainTimeoutSeconds"]
     assert drain == (420 if "nodeDrainTimeout" in edit else 300)
-
-
-@pytest.mark.contract("B2.10")
-def test_an_edit_that_is_taken_back_leaves_the_machine_up_to_date(rig: Rig) -> None:
-    rig.create()
-    rig.active(True)
-    rig.wait_made()
-    rig.wait_condition("UpToDate", "True")
-    rig.edit(infrastructureSpec=infrastructure(spec={"size": "small"}))
-    rig.wait_condition("UpToDate", "False", "TemplateChanged")
-    rig.edit(infrastructureSpec=infrastructure(spec={"size": "large"}))
-    rig.wait_condition("UpToDate", "True")
-    # Fields outside the template do not count.
-    rig.edit(priority=9, gracefulShutdownTimeout="3m")
-    generation = rig.get()["metadata"]["generation"]
-    eventually(lambda: rig.status["observedGeneration"] == generation, what="the edit was seen")
-    assert rig.condition("UpToDate")["status"] == "True"

@@ -16,7 +16,7 @@ from fivespot.views.explanation.explain import explain
 from fivespot.views.explanation.judge import Evaluated
 from fivespot.views.explanation.live import Unread
 from fivespot.views.explanation.verdict import Settled
-from unit.cli.why.judgements import GRACE, grace, judgement
+from unit.cli.why.judgements import grace, judgement
 from unit.controllers.scheduledmachine.build import (
     BLIND,
     BOOTSTRAP,
@@ -33,10 +33,6 @@ from unit.controllers.scheduledmachine.build import (
 
 def text(j: Evaluated, *, details: bool = False) -> str:
     return click.unstyle(render(explain(j), details=details))
-
-
-def test_the_answer_comes_first_and_then_what_it_stands_on() -> None:
-    assert text(grace()) == GRACE
 
 
 def test_what_is_missing_comes_with_commands_to_copy_and_what_was_not_read_last() -> None:

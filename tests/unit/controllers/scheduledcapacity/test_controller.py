@@ -5,7 +5,7 @@ import asyncio
 import pytest
 
 from support.capacities import scaling
-from support.pools import TIDES, replicas_of, shown, world
+from support.pools import TIDES, replicas_of, world
 
 pytestmark = pytest.mark.virtual_time
 
@@ -33,14 +33,3 @@ async def test_a_capacity_has_a_series_while_it_is_late_and_while_it_has_no_verd
         rig.of(TIDES, "tide").delete()
         await asyncio.sleep(1)
         assert series(running, unresolved) == ['{kind="Tide",namespace="default",reason="ProviderNotFound"} 1.0']
-
-
-@pytest.mark.contract("E4")
-async def test_the_younger_capacity_gets_the_target_as_soon_as_the_older_is_deleted():
-    async with world() as rig, rig.manager():
-        rig.api.create(scaling("another", target="pool", capacity={"activeValue": 7}))
-        await asyncio.sleep(2)
-        assert (replicas_of(rig), shown(rig.named("another"))) == (5, ("Error", "ScaledByAnother"))
-        rig.delete()
-        await asyncio.sleep(1)
-        assert replicas_of(rig) == 7

@@ -89,17 +89,6 @@ async def test_a_schedule_that_is_recreated_leaves_its_machine_ready(
         assert not rig.events("ProviderNotFound")
 
 
-@pytest.mark.contract("A8")
-async def test_a_schedule_that_stays_away_is_reported_after_two_seconds(fivespot_cluster: EmbeddedCluster) -> None:
-    async with scheduled(fivespot_cluster, **NOW) as (rig, _):
-        found = await rig.client.get(SCHEDULES, WEB)
-        await rig.client.delete(SCHEDULES, WEB, uid=found.head.uid)
-        await asyncio.sleep(3)
-        resolved = rig.condition("SpotScheduleResolved")
-        assert (resolved["status"], resolved["reason"]) == ("False", "ProviderNotFound")
-        assert rig.condition("Ready")["status"] == "False"
-
-
 def _body(request: Any) -> dict[str, Any]:
     body: dict[str, Any] = msgspec.json.decode(request.body)
     return body

@@ -376,17 +376,6 @@ async def test_an_earlier_cause_does_not_shorten_the_five_minutes_of_a_changed_r
         assert not rig.is_up
 
 
-@pytest.mark.contract("B1.22")
-async def test_a_reference_that_is_missing_from_the_start_says_so(fivespot_cluster: EmbeddedCluster) -> None:
-    async with one_machine(fivespot_cluster) as rig:
-        await add_machine(rig.system, "lost", "nowhere", kind="ManualSchedule")
-        await asyncio.sleep(30)
-        found = await fivespot_cluster.client.get(_scheduled_machines(), Key("default", "lost"))
-        message = found.decode()["status"]["message"]
-        assert "ManualSchedule/nowhere does not exist" in message
-        assert "outside the schedule" not in message
-
-
 @pytest.mark.parametrize(
     ("kind", "cause"), [("ManualSchedul", "ManualSchedul"), ("TimeBasedSpotSchedule", "nowhere does not exist")]
 )

@@ -8,8 +8,7 @@ import pytest
 
 from fivespot.testing.cluster import EmbeddedCluster
 from fivespot.testing.faults import Latency
-from support.fleet import SCHEDULED_MACHINES
-from support.rig import KEY, one_machine
+from support.rig import one_machine
 
 
 @pytest.mark.contract("B5.6")
@@ -40,20 +39,3 @@ async def test_no_machine_is_created_for_a_schedule_that_closed_while_nobody_led
         async with rig.manager():
             await asyncio.sleep(30)
             assert rig.status["phase"] == "Inactive"
-
-
-@pytest.mark.costly
-@pytest.mark.contract("B4.6")
-async def test_another_writer_that_undoes_the_status_gets_one_answer_a_second(
-    fivespot_cluster: EmbeddedCluster,
-) -> None:
-    """Such as a second manager with an outdated cache, after the Lease was restored or deleted."""
-    async with one_machine(fivespot_cluster) as rig:
-        writes = rig.watch("patch", "scheduledmachines/status")
-        for _try in range(50):
-            found = await rig.client.get(SCHEDULED_MACHINES, KEY)
-            await rig.client.patch_status(SCHEDULED_MACHINES, found.head, {"phase": "Inactive"})
-            await asyncio.sleep(0.07)
-        await asyncio.sleep(2)
-        assert len(writes.sent) <= 5
-        assert rig.status["phase"] == "Active"

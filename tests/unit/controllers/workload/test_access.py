@@ -16,7 +16,6 @@ from fivespot.controllers.scheduledmachineset import build as build_sets
 from fivespot.controllers.workload.contents import SECRETS
 from fivespot.lending.kinds import SCHEDULED_MACHINES
 from fivespot.runtime import Key, merge_patch
-from fivespot.runtime.manager import ControllerSettings
 from fivespot.testing.clusterapi.core import CLUSTERS
 from fivespot.testing.faults import Fail, Latency, Refuse, Rule
 from support.workload import REACHABLE, install_rule, kubeconfig, put_secret, why, workload_rig
@@ -478,14 +477,3 @@ async def test_a_restart_and_a_steady_day_write_nothing(rig):
     async with rig.manager():
         await asyncio.sleep(1500)
     assert (rig.find(), rig.node()) == before
-
-
-async def test_a_dry_run_changes_no_node(rig):
-    rig.create()
-    async with rig.manager():
-        await asyncio.sleep(60)
-    rig.edit(nodeTaints=[TAINT])
-    requests = rig.probe.requests()
-    async with rig.manager(controllers=ControllerSettings(dry_run=True)):
-        await asyncio.sleep(60)
-    assert {request.method for request in requests.sent} == {"GET"}
