@@ -66,3 +66,32 @@ def test_machines_with_one_drain_take_a_step_evenly_over_two_minutes():
     in_ten_seconds = Counter(int(step.timestamp()) // 10 for step in steps)
     assert len(in_ten_seconds) == 12
     assert max(in_ten_seconds.values()) < 250
+
+
+def test_the_label_takes_the_values_that_the_reference_lists():
+    days, hours = [10080, 2880, 1440], [720, 680, 640, 600, 560, 520, 480, 440, 400, 360, 330, 300, 270, 240, 210, 180]
+    values = [minutes for minutes, _, _ in lending(timedelta(days=30), "machine")]
+    assert values == [*days, *hours, 150, 120, 90, 60, 45, 30, 20, 15, 10, 5, 0]
+
+
+# The empty identity has the checksum 0, so its steps are the latest: exactly a minute early.
+@pytest.mark.parametrize(
+    ("left", "minutes", "left_at_next_step"),
+    [
+        (61 * MINUTE + INSTANT, 60, 61 * MINUTE),
+        (61 * MINUTE, 45, 46 * MINUTE),
+        (6 * MINUTE + INSTANT, 5, 6 * MINUTE),
+        (6 * MINUTE, 0, None),
+        (MINUTE, 0, None),
+        (-60 * MINUTE, 0, None),
+    ],
+)
+def test_a_step_is_taken_at_the_very_instant_that_was_given_for_it(left, minutes, left_at_next_step):
+    assert countdown(DRAIN, DRAIN - left, "") == (minutes, left_at_next_step and DRAIN - left_at_next_step)
+
+
+def test_each_machine_takes_a_step_one_to_three_minutes_early():
+    for number in range(100):
+        minutes, next_step = countdown(DRAIN, DRAIN - 200 * MINUTE, f"machine-{number}")
+        assert minutes == 180
+        assert 181 * MINUTE <= DRAIN - next_step <= 183 * MINUTE

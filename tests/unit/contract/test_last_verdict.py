@@ -64,3 +64,30 @@ def test_a_machine_made_for_this_reference_stands_in_for_a_lost_status(made_for:
 
 def test_a_remembered_verdict_beats_what_a_machine_says() -> None:
     assert not effective_verdict(LOST, HeldVerdict(False, HOURS), HOURS, machine_made_for="Hours/office").active
+
+
+@pytest.mark.parametrize(
+    ("memory", "made_for", "known"),
+    [
+        (HeldVerdict(None, HOURS), None, False),
+        (HeldVerdict(None, HOURS), "", False),
+        (HeldVerdict(None, HOURS), "Hours/night", False),
+        (HeldVerdict(None, HOURS), "Hours/office", True),
+        (HeldVerdict(True, OTHER), "", False),
+        (HeldVerdict(False, OTHER), "Hours/office", True),
+        (HeldVerdict(), "", True),
+    ],
+)
+def test_once_status_names_a_reference_only_a_machine_made_for_the_present_one_counts(memory, made_for, known) -> None:
+    found = effective_verdict(LOST, memory, HOURS, machine_made_for=made_for)
+    assert found == EffectiveVerdict(known, known=known, fresh=False, may_begin=True)
+
+
+@pytest.mark.parametrize("made_for", ["", "Hours/office"])
+def test_an_inactive_verdict_that_5_spot_stored_beats_what_a_machine_says(made_for: str) -> None:
+    found = effective_verdict(LOST, HeldVerdict(False), HOURS, machine_made_for=made_for)
+    assert (found.active, found.known) == (False, True)
+
+
+def test_a_schedule_of_another_kind_with_the_same_name_does_not_inherit_a_verdict() -> None:
+    assert not effective_verdict(LOST, HeldVerdict(True, Reference("Days", "office")), HOURS).known

@@ -13,6 +13,7 @@ from fivespot.contract import (
     Unreadable,
     Unresolved,
     cut_provider,
+    reader,
     resolve_schedule,
 )
 from fivespot.contract.reader import KindInfo
@@ -57,12 +58,14 @@ class World:
         return self
 
     def status_in(self, namespace: str) -> Status:
-        return self.status
+        # Only the namespaces that the tests use are watched.
+        return self.status if namespace in ("ns", "other") else Status(synced=False)
 
     def get(self, key: Key) -> Object | None:
         return self.objects.get(key)
 
     def open(self, group_kind: GroupKind, state: KindState) -> World:
+        assert state is self.kind
         self.opened.append(group_kind)
         return self
 
@@ -76,7 +79,7 @@ class World:
             group=GROUP,
             namespace=namespace,
             field="spec.schedule",
-            lookup=lambda group_kind: self.kind,
+            lookup={GroupKind(GROUP, "Hours"): self.kind}.__getitem__,
             open_kind=self.open,
         )
 
@@ -107,16 +110,18 @@ def test_a_schedule_without_a_verdict_is_unresolved() -> None:
     found = world.resolve()
     assert isinstance(found, Unresolved)
     assert found.reason == "StatusActiveMissing"
+    assert "Hours/office" in found.message
 
 
 @pytest.mark.parametrize(
     ("kind", "words"),
     [
-        (KindAbsent(), "accepts kind Hours: install the provider, or correct spec.schedule.kind"),
+        (KindAbsent(), f"{GROUP} accepts kind Hours: install the provider, or correct spec.schedule.kind"),
         (replace(HOURS, established=False), "is not established"),
         (replace(HOURS, deleting=True), "is being deleted"),
         (replace(HOURS, served=()), "serves no version"),
         (replace(HOURS, namespaced=False), "is not namespaced"),
+        (replace(HOURS, namespaced=False), f"hours.{GROUP}"),
     ],
 )
 def test_a_kind_that_is_not_installed_is_unresolved_and_not_read(kind: KindInfo, words: str) -> None:
@@ -136,6 +141,7 @@ def test_a_kind_that_is_not_installed_is_unresolved_and_not_read(kind: KindInfo,
         (World(status=Status(synced=False, last_error=Exception("403"))), "Hours objects cannot be read: 403"),
         # A cache that was read once holds a verdict that may be stale.
         (World(status=Status(last_error=Exception("500"), error_since=1.0)), "Hours objects cannot be read: 500"),
+        (World(status=Status(last_error=Exception("500"), error_since=0.0)), "Hours objects cannot be read: 500"),
     ],
 )
 def test_a_schedule_that_cannot_be_read_gives_no_verdict_even_if_it_is_cached(world: World, words: str) -> None:
@@ -153,3 +159,26 @@ def test_a_new_state_of_a_schedule_is_read_anew() -> None:
 
 def test_a_reference_is_a_kind_and_a_name() -> None:
     assert str(Reference("Kind", "name")) == "Kind/name"
+
+
+def test_a_cache_that_has_recovered_from_an_error_gives_a_verdict_again() -> None:
+    world = World(status=Status(last_error=Exception("500")))
+    world.put("office", b'{"active": true}')
+    assert isinstance(world.resolve(), Resolved)
+
+
+def test_schedules_with_the_same_status_are_each_reported_under_their_own_name() -> None:
+    world = World()
+    for name in ("office", "night"):
+        world.put(name, b"{}")
+        assert f"Hours/{name}" in world.resolve(name).message
+
+
+def test_the_cache_keeps_neither_the_spec_nor_the_annotations_of_a_schedule() -> None:
+    projection = reader.SCHEDULE_PROJECTION
+    assert projection.keep(b'{"spec":{"a":1},"status":{"active":true}}') == b'{"status":{"active":true}}'
+    assert projection.annotations == frozenset()
+
+
+def test_an_unresolved_schedule_is_retried_about_every_minute_and_an_unreadable_one_reported_after_30_s() -> None:
+    assert (reader.UNRESOLVED_RETRY, reader.UNRESOLVED_RETRY_JITTER, reader.UNREADABLE_PATIENCE) == (60, 0.2, 30)
