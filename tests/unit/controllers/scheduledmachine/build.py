@@ -24,6 +24,7 @@ from fivespot.runtime import Head, OwnerReference, Resource, find_condition
 from fivespot.runtime.objects import replace, rfc3339
 
 S = TypeVar("S", bound=Step)
+V = TypeVar("V", MachineView, Child)
 Json = dict[str, Any]
 
 NOW = datetime(2026, 11, 30, 9, 0, 0, tzinfo=UTC)
@@ -53,6 +54,11 @@ UNKNOWN_CLUSTER = ClusterView(Known.UNKNOWN, why="Clusters are not listed yet")
 def at(**ago: float) -> str:
     """The text of an instant that lies so long before NOW; negative for the future."""
     return rfc3339(NOW - timedelta(**ago))
+
+
+def in_seconds(count: float) -> datetime:
+    """The instant that lies so many seconds after NOW."""
+    return NOW + timedelta(seconds=count)
 
 
 def spec(**changes: Any) -> SpecView:
@@ -133,6 +139,25 @@ def machine(
 def ready_machine(**changes: Any) -> MachineView:
     usual: Json = {"ready": True, "ready_since": NOW - timedelta(minutes=50), "node": "node-1", "provider_id": "x://1"}
     return machine(**(usual | changes))
+
+
+def with_head(view: V, **changes: Any) -> V:
+    """A Machine or child with other metadata."""
+    return replace(view, head=replace(view.head, **changes))
+
+
+def annotated(view: V, annotations: Mapping[str, str]) -> V:
+    """A Machine or child with more annotations."""
+    return with_head(view, annotations={**view.head.annotations, **annotations})
+
+
+def restored_machine(recorded: str = "uid-before", **changes: Any) -> MachineView:
+    """A ready Machine without an owner, as a restore brings it.
+
+    :param recorded: the uid of the ScheduledMachine that it was made for.
+    """
+    found = ready_machine(**{"cluster": "prod"} | changes)
+    return with_head(annotated(found, {names.ANNOTATION_UID: recorded}), owners=())
 
 
 def child(

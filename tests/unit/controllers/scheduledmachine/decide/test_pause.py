@@ -1,4 +1,4 @@
-"""B6.2: while paused everything is resolved and reported, and nothing of ours is touched."""
+"""B6.2, B8.7: under a pause or the stop everything is resolved and reported, and nothing is created or deleted."""
 
 from __future__ import annotations
 
@@ -18,10 +18,12 @@ from unit.controllers.scheduledmachine.build import (
     NO_CAPI,
     UNKNOWN_CLUSTER,
     UP,
+    annotated,
     at,
     child,
     condition,
     head,
+    in_seconds,
     judged,
     machine,
     ready_machine,
@@ -142,3 +144,81 @@ def test_a_deletion_under_a_pause_says_why_the_finalizer_stays(pause: Any) -> No
     _, stored = judged(pause(replace(snapshot(DOWN), head=head(deleted=at(seconds=5)))))
     assert condition(stored, "Ready") == ("False", "Paused")
     assert "finalizer removal waits until the pause ends" in stored["message"]
+
+
+def test_only_a_postponed_creation_or_deletion_changes_what_a_paused_machine_reports(pause: Any) -> None:
+    plan = decide(pause(snapshot(UP, machine=ready_machine(labels={}))))
+    assert (plan.reason, plan.settled) == ("MachineReady", True)
+    plan = decide(pause(snapshot(DOWN, machine=ready_machine(), stored=OVER)))
+    assert "finalizer" not in plan.message
+    assert decide(pause(snapshot(DOWN, head=head(deleted=at())))).settled is False
+
+
+@pytest.mark.parametrize("found", [None, ready_machine()], ids=["gone", "running"])
+def test_a_pause_is_shown_under_the_kill_switch_only_if_it_is_known(pause: Any, found: Any) -> None:
+    killed = snapshot(machine=found, spec=spec(kill_switch=True))
+    assert decide(pause(killed)).paused
+    assert not decide(replace(killed, world=replace(killed.world, cluster=UNKNOWN_CLUSTER))).paused
+
+
+def test_the_kill_switch_adds_to_its_message_which_pause_keeps_the_machine() -> None:
+    def message(found: Any, pause: Any = lambda s: s) -> str:
+        return decide(pause(snapshot(machine=found, spec=spec(kill_switch=True)))).message
+
+    paused = message(annotated(ready_machine(), PAUSED))
+    assert paused.startswith(message(ready_machine()))
+    assert "Machine web-1" in paused
+    assert message(None, by_cluster) == message(None)
+
+
+def test_a_step_that_waits_for_the_list_of_clusters_keeps_its_requeue() -> None:
+    plan = decide(snapshot(DOWN, children=(child(ChildRole.BOOTSTRAP),), cluster=UNKNOWN_CLUSTER))
+    assert (plan.steps, plan.paused, plan.wake) == ((), False, in_seconds(10))
+
+
+def test_a_plan_without_steps_does_not_wait_for_the_list_of_clusters() -> None:
+    plan = decide(snapshot(machine=ready_machine(), cluster=UNKNOWN_CLUSTER))
+    assert (plan.quiet, plan.paused) == (False, False)
+
+
+# The administrator's stop ---------------------------------------------------------------------------------------
+
+
+@pytest.mark.contract("B8.7")
+@pytest.mark.parametrize(
+    ("s", "phase"),
+    [
+        (snapshot(UP), Phase.PENDING),
+        (snapshot(UP, machine=ready_machine(remediate=True)), Phase.SHUTTING_DOWN),
+        (snapshot(DOWN, machine=ready_machine(), stored=OVER), Phase.SHUTTING_DOWN),
+        (snapshot(DOWN, machine=ready_machine(annotations={}, drain_seconds=None), stored=OVER), Phase.SHUTTING_DOWN),
+        (snapshot(DOWN, children=(child(ChildRole.BOOTSTRAP),)), Phase.SHUTTING_DOWN),
+        (snapshot(DOWN, head=head(deleted=at())), Phase.SHUTTING_DOWN),
+    ],
+    ids=["create", "remediate", "delete", "patch-and-delete", "leftovers", "finalizer"],
+)
+def test_the_stop_postpones_every_creation_and_deletion_and_gives_its_reason(s: Snapshot, phase: Phase) -> None:
+    assert decide(s).steps
+    plan = decide(replace(s, stopped="audit"))
+    assert (plan.steps, plan.stopped, plan.settled) == ((), True, False)
+    assert (plan.phase, plan.reason, plan.message) == (phase, "Stopped", "audit")
+
+
+@pytest.mark.contract("B8.7")
+@pytest.mark.parametrize("found", [ready_machine(), ready_machine(labels={})], ids=["nothing-to-do", "label"])
+def test_the_stop_only_shows_on_a_machine_that_stays(found: Any) -> None:
+    usual = decide(snapshot(machine=found))
+    assert not usual.stopped
+    assert decide(snapshot(machine=found, stopped="audit")) == replace(usual, stopped=True)
+
+
+@pytest.mark.contract("B8.7")
+def test_the_kill_switch_acts_during_the_stop() -> None:
+    plan = decide(snapshot(machine=ready_machine(), spec=spec(kill_switch=True), stopped="audit"))
+    assert steps(plan, DeleteMachine)
+    assert not plan.stopped
+
+
+def test_under_a_pause_and_the_stop_the_pause_gives_the_reason(pause: Any) -> None:
+    plan = decide(pause(snapshot(stopped="audit")))
+    assert (plan.reason, plan.paused, plan.stopped) == ("Paused", True, True)
