@@ -9,23 +9,32 @@ import pytest
 
 from fivespot.controllers.scheduledmachine.decide.decision import decide
 from fivespot.controllers.scheduledmachine.decide.plan import CreateChildren, DeleteMachine
+from fivespot.controllers.scheduledmachine.decide.replacement import (
+    after_loss,
+    delayed_until,
+    give_up_time,
+    missing_objects,
+)
 from fivespot.controllers.scheduledmachine.observe.snapshot import Answers, ChildRole, TemplateState
 from fivespot.controllers.scheduledmachine.observe.stored_status import ReplacementCount
-from fivespot.lending.cluster_api import Known, NodeProblem
+from fivespot.lending.cluster_api import ChildRef, Known, NodeProblem
 from fivespot.runtime.objects import replace
 from unit.controllers.scheduledmachine.build import (
     BLIND,
     DOWN,
     NOW,
+    OLD_INFRASTRUCTURE,
     UP,
     adopted,
     after,
     at,
     child,
+    in_seconds,
     judged,
     machine,
     machine_ref,
     ready_machine,
+    ref,
     refusal,
     snapshot,
     spec,
@@ -231,3 +240,84 @@ def test_our_own_drain_is_no_loss_when_the_schedule_opens_again() -> None:
 def test_a_machine_that_was_created_without_its_taints_is_replaced_until_it_has_a_node(terms, view, lost):
     plan = decide(snapshot(spec=spec(**{"tainted": True} | terms), machine=machine(**view)))
     assert (bool(steps(plan, DeleteMachine)), plan.reason == "NodeTaintsUnsupported") == (lost, lost)
+
+
+STARTED = stored_status(machineRef=machine_ref(), startRequestedTime=at(minutes=10))
+
+
+@pytest.mark.contract("B1.24")
+@pytest.mark.parametrize(
+    ("found", "changes", "minutes_left"),
+    [
+        (machine(), {}, 20),
+        (machine(ready_since=NOW - timedelta(hours=1)), {}, 20),
+        (machine(node_problem=NodeProblem(None, "")), {}, 20),
+        (machine(), {"ready_timeout": timedelta(minutes=15)}, 5),
+        (machine(), {"ready_timeout": timedelta(minutes=15), "spec": spec(ready_timeout=timedelta(minutes=12))}, 2),
+        (ready_machine(), {}, None),
+        (machine(uid="m-2"), {}, None),
+        (machine(), {"stored": stored_status(machineRef=machine_ref())}, None),
+    ],
+    ids=["default", "unready-before", "undated", "administrators", "own", "ready", "another-machine", "no-start"],
+)
+def test_the_ready_timeout_counts_from_the_start_that_status_has_for_this_machine(found, changes, minutes_left):
+    due = give_up_time(snapshot(machine=found, **{"stored": STARTED} | changes), found)
+    assert due == (minutes_left and NOW + timedelta(minutes=minutes_left))
+
+
+@pytest.mark.contract("B1.24")
+def test_when_its_timeout_ends_an_unready_machine_is_replaced_only_if_an_object_is_missing():
+    def plan_at(seconds, children):
+        found = machine(phase="Provisioning", provider_id="x://1")
+        return decide(snapshot(machine=found, children=children, stored=STARTED, now=in_seconds(seconds)))
+
+    assert plan_at(1199, (INFRASTRUCTURE,)).steps == ()
+    assert plan_at(1200, (INFRASTRUCTURE,)).replacement == "Lost"
+    assert "not ready" in plan_at(1200, (INFRASTRUCTURE,)).message
+    assert (plan_at(1200, adopted()).steps, plan_at(1200, adopted()).wake) == ((), None)
+
+
+OF_OLD_KIND = {"infrastructure": ChildRef(OLD_INFRASTRUCTURE.group_kind, "web-1")}
+EDITED = {"spec": spec(template_hash="edited")}
+
+
+@pytest.mark.parametrize(
+    ("found", "changes", "missing"),
+    [
+        (machine(**OF_OLD_KIND), EDITED, True),
+        (machine(**OF_OLD_KIND), EDITED | {"stored": stored_status(infrastructureRef=ref(OLD_INFRASTRUCTURE))}, False),
+        (machine(**OF_OLD_KIND), {}, False),
+        (machine(annotations={}, **OF_OLD_KIND), EDITED, False),
+        (machine(infrastructure=None), EDITED, False),
+        (machine(infrastructure=ChildRef(INFRASTRUCTURE.group_kind, "another-name")), {}, False),
+        (machine(), {"spec": spec(problems=("spec.a: bad",))}, False),
+    ],
+    ids=["never-created", "was-created", "unedited", "of-5-spot", "no-reference", "another-name", "invalid-spec"],
+)
+def test_an_object_that_the_spec_does_not_describe_is_missing_only_if_an_edit_came_before_it(found, changes, missing):
+    s = snapshot(machine=found, children=(BOOTSTRAP,), **changes)
+    assert missing_objects(s, found) == [ChildRole.INFRASTRUCTURE] * missing
+
+
+@pytest.mark.contract("B1.6")
+def test_a_loss_is_dated_in_whole_seconds_and_its_warning_names_the_machine():
+    stored = stored_status(machineRef=machine_ref())
+    replaced, [event] = after_loss(snapshot(stored=stored, answers=Answers(frozenset({"m-1"})), now=in_seconds(-0.5)))
+    assert replaced == ReplacementCount(1, NOW, "m-1")
+    assert "web-1 (m-1)" in event.message
+
+
+@pytest.mark.contract("B5.5")
+@pytest.mark.parametrize(("cancelled", "found"), [("m-1", (ReplacementCount(), ())), ("m-0", None)])
+def test_a_machine_that_vanishes_just_after_its_shutdown_was_cancelled_is_no_loss(cancelled, found):
+    assert after_loss(snapshot(stored=stored_status(machineRef=machine_ref()), cancelled_uid=cancelled)) == found
+
+
+def test_nothing_is_lost_where_status_names_no_machine():
+    s = snapshot(stored=stored_status(**braked(1, hours=1)), cancelled_uid="m-0")
+    assert after_loss(s) == (s.stored.replaced, ())
+
+
+@pytest.mark.parametrize("replaced", [ReplacementCount(0, NOW), ReplacementCount(1, None)])
+def test_a_delay_needs_both_a_count_and_a_time(replaced):
+    assert delayed_until(snapshot(), replaced) is None
