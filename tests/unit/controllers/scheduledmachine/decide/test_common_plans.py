@@ -15,7 +15,9 @@ from fivespot.controllers.scheduledmachine.decide.common_plans import (
     invalid,
     is_our_status,
     known_refusal,
+    removal_phase,
     request_live_read,
+    requeue_by,
     search_needed,
     undecided,
     unprepared,
@@ -25,6 +27,7 @@ from fivespot.controllers.scheduledmachine.decide.common_plans import (
 from fivespot.controllers.scheduledmachine.observe.snapshot import Answers, ChildRole, Question, Snapshot
 from fivespot.lending.cluster_api import Known
 from fivespot.lending.controls import Want
+from fivespot.lending.status import RefusedRequest
 from fivespot.runtime.objects import replace
 from unit.controllers.scheduledmachine.build import (
     BLIND,
@@ -33,9 +36,12 @@ from unit.controllers.scheduledmachine.build import (
     NOW,
     OLD_INFRASTRUCTURE,
     UP,
+    adopted,
     at,
     child,
     entries,
+    head,
+    in_seconds,
     machine,
     ready_machine,
     ref,
@@ -60,6 +66,33 @@ def test_waiting_and_asking_report_nothing_and_lose_nothing() -> None:
     asks = request_live_read(s, ON, Want.ACTIVE, Question.LEFTOVERS)
     assert (asks.quiet, asks.steps, asks.ask) == (True, (), Question.LEFTOVERS)
     assert asks.replaced == s.stored.replaced
+
+
+def test_a_plan_that_waits_keeps_its_machine_and_has_no_message_that_would_hide_the_cause() -> None:
+    s = snapshot(UP, machine=ready_machine())
+    waits, asks = waiting(s, ON, Want.ACTIVE, "why"), request_live_read(s, ON, Want.ACTIVE, Question.LEFTOVERS)
+    assert (waits.machine, waits.message, asks.message) == (ready_machine(), "", "")
+
+
+@pytest.mark.parametrize(
+    ("wake", "due", "first"), [(None, 5, 5), (3, 5, 3), (7, 5, 5), (3, None, 3), (None, None, None)]
+)
+def test_the_earlier_of_two_requeues_counts(wake: Any, due: Any, first: Any) -> None:
+    plan = replace(waiting(snapshot(), ON, Want.ACTIVE, "why"), wake=wake and in_seconds(wake))
+    assert requeue_by(plan, due and in_seconds(due)).wake == (first and in_seconds(first))
+
+
+@pytest.mark.parametrize(
+    ("annotation", "want", "phase"),
+    [
+        ("emergency-reclaim", Want.RECLAIMED, Phase.EMERGENCY_REMOVE),
+        ("emergency-reclaim", Want.KILLED, Phase.SHUTTING_DOWN),
+        ("reclaim", Want.RECLAIMED, Phase.SHUTTING_DOWN),
+    ],
+)
+def test_a_removal_is_an_emergency_only_while_the_emergency_decides(annotation: str, want: Want, phase: Phase) -> None:
+    s = snapshot(head=head(annotations={f"5spot.finos.org/{annotation}": "{}"}))
+    assert removal_phase(s, want) is undecided(s, ON, want, "503").phase is phase
 
 
 # Errors ---------------------------------------------------------------------------------------------------------
@@ -130,6 +163,13 @@ def test_a_refused_optional_step_holds_back_itself_and_nothing_else() -> None:
     assert unprepared(snapshot(UP, refusal=refusal(due=1060.0))) is None, "it is not optional"
 
 
+def test_the_error_of_a_refused_step_names_its_request() -> None:
+    request = RefusedRequest("Quota", "create", "machines")
+    plan = known_refusal(snapshot(UP, refusal=refusal(request=request)), ON, Want.ACTIVE)
+    assert plan is not None
+    assert (plan.refused, plan.stalled) == (request, False)
+
+
 # Unreadable and undecided ---------------------------------------------------------------------------------------
 
 
@@ -172,6 +212,12 @@ def test_a_run_without_a_conclusion_keeps_the_shutdown_and_the_count() -> None:
     assert (plan.shutdown_requested, plan.replaced) == (NOW - timedelta(minutes=2), s.stored.replaced)
 
 
+def test_a_run_without_a_conclusion_reports_the_failure_and_the_objects_that_are_known() -> None:
+    plan = undecided(snapshot(UP, machine=machine()), ON, Want.ACTIVE, "503")
+    assert (plan.want, plan.verdict, plan.reason, plan.message) == (Want.ACTIVE, ON, Reason.RECONCILE_FAILED, "503")
+    assert (plan.machine, plan.bootstrap, plan.infrastructure, plan.stalled) == (machine(), *adopted(), False)
+
+
 # Leftovers ------------------------------------------------------------------------------------------------------
 
 
@@ -185,6 +231,11 @@ def test_of_several_children_of_a_role_the_one_of_an_older_template_is_reported(
     s = snapshot(UP, children=(foreign, current))
     assert child_in(s, ChildRole.INFRASTRUCTURE) is current
     assert child_in(s, ChildRole.BOOTSTRAP) is None, "it is not ours"
+
+
+def test_a_spec_that_names_no_kind_still_has_a_child_reported() -> None:
+    both = child(ChildRole.INFRASTRUCTURE), child(ChildRole.INFRASTRUCTURE, resource=OLD_INFRASTRUCTURE)
+    assert child_in(snapshot(UP, children=both, spec=spec(bootstrap=None)), ChildRole.INFRASTRUCTURE) is both[1]
 
 
 OURS = status(phase="Inactive")

@@ -18,6 +18,7 @@ from fivespot.controllers.scheduledmachine.decide.run import (
     Run,
     after_failure,
     after_refusal,
+    error_words,
     plan_to_report,
     with_created,
 )
@@ -26,10 +27,13 @@ from fivespot.controllers.scheduledmachine.observe.record import Record
 from fivespot.controllers.scheduledmachine.observe.snapshot import ChildRole, Question
 from fivespot.controllers.scheduledmachine.observe.stored_status import ReplacementCount
 from fivespot.controllers.scheduledmachine.timings import Timings
+from fivespot.lending.controls import Want
+from fivespot.lending.status import RefusedRequest
 from fivespot.runtime.errors import StaleReadError
 from fivespot.runtime.objects import replace
+from fivespot.runtime.telemetry import EventNote
 from unit.controllers.scheduledmachine.act.scripted import BROKEN, CONFLICT, FORBIDDEN
-from unit.controllers.scheduledmachine.build import NOW, adopted, at, child, head, machine, snapshot
+from unit.controllers.scheduledmachine.build import NOW, adopted, at, child, head, in_seconds, machine, snapshot
 from unit.controllers.scheduledmachine.decide.deadlines import minute
 from unit.controllers.scheduledmachine.inputs import obj
 
@@ -49,6 +53,8 @@ def run(**changes):
         ({"done": True}, True, Ending.CONCLUDED),
         ({"plan": QUIET}, False, Ending.WAITING),
         ({"gone": True}, True, Ending.GONE),
+        ({"gone": True, "error": BROKEN}, True, Ending.GONE),
+        ({"plan": QUIET, "error": BROKEN}, True, Ending.FAILED),
         ({"error": CONFLICT}, True, Ending.CONFLICT),
         ({"error": StaleReadError()}, True, Ending.CONFLICT),
         ({"error": BROKEN}, True, Ending.FAILED),
@@ -135,3 +141,68 @@ def test_a_failure_is_put_down_to_the_main_step(steps, phase, reason):
 @pytest.mark.parametrize(("deleted", "overdue"), [(None, False), (at(minutes=1), False), (at(days=1), True)])
 def test_a_failure_does_not_hide_an_overdue_deletion(deleted, overdue):
     assert after_failure(snapshot(head=head(deleted=deleted)), CREATE, BROKEN).overdue is overdue
+
+
+def test_a_new_run_has_decided_and_done_nothing():
+    new = Run(obj=obj(), record=Record())
+    assert (new.fresh, new.rounds, new.over, new.results) == (False, 0, False, StepResults())
+    assert (new.snapshot, new.plan, new.announced) == (None, None, None)
+
+
+def test_a_run_gives_the_input_and_the_outcome_of_its_decision():
+    assert run().decided == (OPENING, CREATE)
+
+
+@pytest.mark.parametrize("changes", [{"done": True}, {"gone": True}])
+def test_a_run_that_neither_waits_nor_fails_reports_its_plan_as_it_is(changes):
+    assert plan_to_report(run(**changes), 3600, Timings()) == CREATE
+
+
+def test_a_failure_is_reported_at_once():
+    plan = plan_to_report(run(error=BROKEN), 0, Timings())
+    assert (plan.quiet, plan.failed, plan.message) == (False, True, f"will be retried: {BROKEN}")
+
+
+@pytest.mark.parametrize("error", [None, BROKEN], ids=["waiting", "failed"])
+def test_a_run_without_a_conclusion_keeps_the_verdict_the_warnings_and_the_requeue(error):
+    events = (EventNote(reason="Overdue", message="too long", warning=True),)
+    plan = plan_to_report(run(plan=replace(QUIET, events=events), error=error), 30, Timings())
+    assert (plan.want, plan.verdict, plan.events) == (Want.ACTIVE, OPENING.verdict, events)
+    assert (plan.undecided, plan.overdue, plan.wake, plan.stalled) == (True, True, minute(1), False)
+    assert plan.failed is (error is not None)
+    assert (str(error) if error else "no cache") in plan.message
+
+
+def test_the_replacement_for_lost_taints_has_its_reason_and_a_time_in_whole_seconds():
+    plan = with_created(snapshot(now=in_seconds(-0.5)), CREATE, StepResults(taints_lost=machine().head))
+    assert (plan.replacement, plan.replaced.last) == ("TaintsLost", NOW)
+
+
+@pytest.mark.parametrize("stalled", [True, False])
+def test_a_refused_plan_reports_the_refusal(stalled):
+    request = RefusedRequest("Quota", "create", "machines")
+    plan = after_refusal(OPENING, CREATE, RefusedStep("No", "over quota", stalled, "cause", request), 30)
+    assert (plan.reason, plan.message, plan.stalled, plan.refused) == ("No", "over quota", stalled, request)
+
+
+@pytest.mark.contract("B4.8")
+def test_only_the_type_of_an_unexpected_error_is_shown():
+    words = error_words(KeyError("hunter2"))
+    assert ("KeyError" in words, "hunter2" in words) == (True, False)
+    assert error_words(BROKEN) == str(BROKEN)
+
+
+def test_a_finalizer_that_cannot_be_removed_is_named_with_the_error():
+    plan = after_failure(OPENING, replace(CREATE, steps=(DropFinalizer(),)), BROKEN)
+    assert "finalizer" in plan.message
+    assert str(BROKEN) in plan.message
+
+
+def test_a_failed_deletion_in_an_emergency_keeps_the_phase_of_the_emergency():
+    s = snapshot(machine=machine(), head=head(annotations={"5spot.finos.org/emergency-reclaim": "{}"}))
+    assert after_failure(s, decide(s), BROKEN).phase is Phase.EMERGENCY_REMOVE
+
+
+@pytest.mark.parametrize(("deleted", "wake"), [(None, None), (at(minutes=1), minute(19))])
+def test_only_a_deleted_object_is_requeued_after_a_failure_for_when_it_is_overdue(deleted, wake):
+    assert after_failure(snapshot(head=head(deleted=deleted)), CREATE, BROKEN).wake == wake

@@ -65,3 +65,71 @@ def test_taints_differ_by_any_field_but_not_by_order_or_an_empty_value(field):
     assert taints_differ(having(TAINT), having(other))
     assert taints_differ(having(TAINT), {})
     assert not taints_differ(having(TAINT, other), having(other, TAINT | {"value": ""}))
+
+
+@pytest.mark.parametrize(
+    ("status", "reason", "lasting"),
+    [
+        (400, "BadRequest", True),
+        (403, "Forbidden", True),
+        (404, "NotFound", True),
+        (404, "", True),
+        (422, "Invalid", True),
+        (401, "Unauthorized", False),
+        (409, "Conflict", False),
+        (409, "AlreadyExists", False),
+        (429, "TooManyRequests", False),
+        (500, "InternalError", False),
+    ],
+)
+def test_an_answer_is_a_refusal_only_if_the_next_try_would_get_it_too(status, reason, lasting):
+    assert isinstance(api_error(status, reason, "no", request="create"), step_errors.REFUSALS) is lasting
+
+
+def refused(status=403, words="no", request="create machines a/b"):
+    return step_errors.refusal(api_error(status, "", words, request=request), "No")
+
+
+@pytest.mark.parametrize(
+    ("status", "verb", "words", "remedy"),
+    [
+        (403, "create", "web is forbidden: User x cannot", "ServiceAccount"),
+        (403, "create", "exceeded quota", "raise the quota"),
+        (403, "create", "no", "owner of that admission rule"),
+        (400, "create", "policy denied request", "owner of that admission rule"),
+        (422, "create", "no", "correct the spec"),
+        (404, "create", "no", "CustomResourceDefinition"),
+        (422, "patch", "no", "webhooks"),
+    ],
+)
+def test_the_message_of_a_refusal_has_the_request_and_the_remedy_for_its_kind(status, verb, words, remedy):
+    message = refused(status, words, f"{verb} machines a/b").message
+    assert message.startswith(f"{verb} machines a/b")
+    assert remedy in message
+
+
+def test_refusals_of_one_kind_and_request_have_one_cause_whatever_the_server_says():
+    assert refused(words="used: 4").cause == refused(words="used: 5").cause
+    assert len({refused().cause, refused(422).cause, refused(request="delete machines a/b").cause}) == 3
+
+
+@pytest.mark.parametrize(("sent", "verb", "resource"), [("create", "create", ""), ("", "", "")])
+def test_a_request_that_is_not_named_in_full_is_classified_all_the_same(sent, verb, resource):
+    assert refused(request=sent).request == (RefusalCode.ADMISSION_RULE, verb, resource)
+
+
+def test_the_servers_words_stay_out_even_if_nothing_replaces_them():
+    error = api_error(422, "", "hunter2", request="create machines")
+    assert "hunter2" not in step_errors.refusal(error, "No", "").message
+
+
+def test_taints_that_are_refused_or_dropped_are_one_problem_with_one_remedy():
+    dropped, invalid = step_errors.taints_refused(), refused(422, "spec.taints: off")
+    assert "MachineTaintPropagation" in dropped.message
+    assert invalid.message == f"{dropped.message} (spec.taints: off)"
+    assert invalid.cause == dropped.cause != ""
+
+
+def test_a_machine_without_taints_is_the_same_however_that_is_written():
+    assert not taints_differ({"spec": {"taints": None}}, {})
+    assert not taints_differ({"spec": {"taints": []}}, {"spec": {}})
