@@ -5,16 +5,26 @@ from __future__ import annotations
 import copy
 import hashlib
 import json
+from datetime import UTC, datetime
 from typing import Any
 
+import msgspec
 import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
 from fivespot.api import names
-from fivespot.controllers.scheduledmachine.decide.children import build_embedded, build_machine, drain_settings
+from fivespot.controllers.scheduledmachine.decide.children import (
+    build_embedded,
+    build_machine,
+    drain_settings,
+    source_of,
+)
 from fivespot.controllers.scheduledmachine.observe.spec import read_spec, template_hash
 from fivespot.lending.cluster_api import EXCLUDE_DRAIN, EXCLUDE_VOLUMES
+from fivespot.lending.guard_marks import SAMPLE_MARK
+from fivespot.runtime import Object
+from fivespot.runtime.objects import replace
 from support.machines import bootstrap, infrastructure, machine, taint
 
 VERSIONS = ("v1beta1", "v1beta2")
@@ -194,6 +204,80 @@ def test_the_builders_leave_the_stored_object_alone() -> None:
     before = copy.deepcopy(body)
     everything(body)
     assert body == before
+
+
+@pytest.mark.parametrize(("own", "version"), [({}, "v1.33.1"), ({"version": "v1.34.4"}, "v1.34.4")])
+def test_the_version_of_the_cluster_is_only_the_default(own, version):
+    assert build_machine(stored(machineTemplate=own), "v1beta2", kubernetes="v1.33.1")["spec"]["version"] == version
+
+
+def test_a_drain_of_one_second_is_still_a_drain():
+    assert drain_settings(1, "v1beta1") == (
+        {names.ANNOTATION_DRAIN_SECONDS: "1"},
+        {"nodeDrainTimeout": "1s", "nodeVolumeDetachTimeout": "1s"},
+    )
+    assert drain_settings(0, "v1beta1")[0][names.ANNOTATION_DRAIN_SECONDS] == "0"
+
+
+@pytest.mark.parametrize("kind", ["KubeadmConfig", "K0sWorkerConfig"])
+@pytest.mark.parametrize("tainted", [True, False])
+def test_taints_that_the_node_registers_with_are_only_recorded_on_the_machine(kind, tainted):
+    body = stored(bootstrapSpec=bootstrap(kind=kind), nodeTaints=[taint("lent", value="yes")] * tainted)
+    config, built = build_embedded(body, "bootstrapSpec"), build_machine(body, "v1beta2")
+    assert "taints" not in built["spec"]
+    recorded = [each["metadata"]["annotations"].get(names.ANNOTATION_TAINTS) for each in (config, built)]
+    assert recorded == (["", '[{"key":"lent","effect":"NoSchedule"}]'] if tainted else [None, None])
+
+
+def test_a_guarded_machine_carries_the_settings_and_the_stop_time_of_its_guard():
+    mark = replace(SAMPLE_MARK, stop_time=datetime.fromtimestamp(1_800_000_000, UTC))
+    metadata = build_machine(stored(), "v1beta2", guard=mark)["metadata"]
+    assert metadata["annotations"][names.ANNOTATION_GUARD] == mark.encode()
+    assert metadata["labels"][names.LABEL_STOP_AT] == "1800000000"
+
+
+@pytest.mark.contract("B18.10")
+def test_no_template_speaks_to_the_guard():
+    template = {"labels": {names.LABEL_STOP_AT: "1"}, "annotations": {names.ANNOTATION_RECEIPT_HOOK: ""}}
+    metadata = build_machine(stored(machineTemplate=template), "v1beta2")["metadata"]
+    assert names.LABEL_STOP_AT not in metadata["labels"]
+    assert names.ANNOTATION_RECEIPT_HOOK not in metadata["annotations"]
+
+
+@pytest.mark.contract("F7")
+@pytest.mark.parametrize(("host", "key"), [("RemoteMachine", "kata.toml"), ("AWSMachine", "kata.toml.base64")])
+def test_a_bootstrap_object_gets_the_kata_file_only_on_request(host, key):
+    body = stored(bootstrapSpec=bootstrap(kind="KubeadmConfig"), infrastructureSpec=infrastructure(kind=host))
+
+    def secrets(**request):
+        files = build_embedded(body, "bootstrapSpec", **request)["spec"].get("files", ())
+        return [file["contentFrom"]["secret"] for file in files if "contentFrom" in file]
+
+    assert (secrets(kata=True), secrets()) == ([{"name": "web-1-kata", "key": key}], [])
+
+
+@pytest.mark.parametrize("guard", [None, SAMPLE_MARK], ids=["unguarded", "guarded"])
+@pytest.mark.parametrize(("config", "host"), [("KubeadmConfig", "RemoteMachine"), ("K0sWorkerConfig", "AWSMachine")])
+def test_the_same_children_are_built_from_an_object_whose_templates_stay_encoded(config, host, guard):
+    body = stored(
+        bootstrapSpec=bootstrap(kind=config, metadata={"labels": {"a": "b"}}),
+        infrastructureSpec=infrastructure(kind=host, spec={"address": "10.0.0.1"}),
+        hostID="SN-1",
+        machineTemplate={"version": "v1.34.4"},
+        nodeTaints=[taint("lent")],
+        nodeDrainTimeout="1m",
+        handback={"deadline": "0s", "announce": True},
+    )
+    body["metadata"]["resourceVersion"] = "1"
+
+    def as_sent(source):
+        given = {"known_hash": "known", "guard": guard}
+        embedded = [build_embedded(source, field, **given) for field in ("bootstrapSpec", "infrastructureSpec")]
+        return json.loads(msgspec.json.encode([*embedded, build_machine(source, "v1beta2", **given)]))
+
+    sent = as_sent(source_of(Object.parse(json.dumps(body).encode())))
+    assert sent == as_sent(body)
+    assert [each["metadata"]["annotations"][names.ANNOTATION_TEMPLATE_HASH] for each in sent] == ["known"] * 3
 
 
 # The hash -------------------------------------------------------------------------------------------------------

@@ -20,9 +20,11 @@ KUBELET_LISTENS = f"   0: {'0' * 32}:280A {'0' * 32}:0000 0A 00000000:00000000 0
 CALLS_A_KUBELET = "   0: 0100007F:9C40 0200007F:280A 01 00000000:00000000 00:00000000 00000000\n"
 
 
-def children(remote=None, kubeadm=None, *, guarded=False, version="v1beta2", kind="KubeadmConfig"):
+def children(
+    remote=None, kubeadm=None, *, guarded=False, version="v1beta2", kind="KubeadmConfig", host="RemoteMachine"
+):
     """Return the specs of the bootstrap object and the RemoteMachine."""
-    infrastructure = {"apiVersion": f"infrastructure.cluster.x-k8s.io/{version}", "kind": "RemoteMachine"}
+    infrastructure = {"apiVersion": f"infrastructure.cluster.x-k8s.io/{version}", "kind": host}
     body = machine(
         "desk",
         "lab",
@@ -199,3 +201,47 @@ def test_the_field_is_that_of_the_api_version():
 def test_other_joins_of_k0s_are_left_to_k0smotron(kind, spec):
     bootstrap, remote = children(kubeadm=spec, kind=kind)
     assert (has_script(bootstrap), remote) == (False, {})
+
+
+CALL = "sh /var/lib/fivespot-host/fivespot-host clean-up"
+
+
+@pytest.mark.parametrize(
+    ("remote", "changes", "delivered"),
+    [
+        ({"cleanUpCommands": ["mine", CALL]}, {}, True),
+        ({"customCleanUpCommands": [CALL]}, {"version": "v1beta1"}, True),
+        ({"customCleanUpCommands": [CALL], "cleanUpCommands": []}, {}, False),
+        ({"cleanUpCommands": [CALL]}, {"kubeadm": NO_SCRIPT}, False),
+        ({"cleanUpCommands": [CALL], "provisionJob": {}}, {}, False),
+        ({"cleanUpCommands": [CALL]}, {"host": "AWSMachine"}, False),
+    ],
+    ids=["calls-it", "v1beta1", "field-of-another-version", "cannot-have-it", "job", "another-provider"],
+)
+def test_a_list_of_the_spec_that_calls_the_script_gets_it_delivered(remote, changes, delivered):
+    bootstrap, built = children(remote, **changes)
+    assert (has_script(bootstrap), built) == (delivered, remote)
+
+
+@pytest.mark.parametrize(("remote", "host"), [({"provisionJob": {}}, "RemoteMachine"), ({}, "AWSMachine")])
+def test_a_server_that_no_clean_up_of_ours_would_reach_is_not_marked(remote, host):
+    bootstrap, built = children(remote, host=host)
+    assert ("preKubeadmCommands" in bootstrap, built) == (False, remote)
+
+
+def test_the_clean_up_is_added_to_the_other_fields_and_names_the_port():
+    remote = {"address": "10.0.0.1", "port": 2222}
+    target = Target("lab/prod/0d2b", "SN-1", name="desk", endpoint="10.0.0.1:2222")
+    assert children(remote)[1] == remote | {"cleanUpCommands": [clean_up_command(target)]}
+
+
+@pytest.mark.parametrize(("host", "named"), [("RemoteMachine", True), ("AWSMachine", False)])
+def test_the_guard_is_told_an_address_only_by_a_remote_machine(host, named):
+    plain, with_address = (children(remote, guarded=True, host=host)[0] for remote in ({}, {"address": "10.0.0.1"}))
+    assert has_script(plain)
+    assert (plain != with_address) is named
+
+
+def test_only_a_guarded_join_arms_the_guard():
+    assert SAMPLE_MARK.lending in str(children(guarded=True)[0])
+    assert SAMPLE_MARK.lending not in str(children()[0])
