@@ -10,34 +10,16 @@ from functools import partial
 
 import pytest
 
-from fivespot.runtime.clock import SystemClock
 from fivespot.runtime.errors import QueueShutDownError
 from fivespot.runtime.objects import Key
 from fivespot.runtime.workqueue import Backoff, EntryState, WorkQueue
 
+from .queues import A, B, C, drain, make, now
 from .recorder import RecordingMetrics
 
 pytestmark = pytest.mark.virtual_time
 
-A, B, C = Key("one", "a"), Key("one", "b"), Key("two", "c")
 YEARS = 10 * 365.25 * 86_400
-
-
-def make(**settings: object) -> WorkQueue[Key]:
-    return WorkQueue("test", clock=SystemClock(), rng=random.Random(1), **settings)  # type: ignore[arg-type]
-
-
-def now() -> float:
-    return asyncio.get_running_loop().time()
-
-
-async def drain(queue: WorkQueue[Key]) -> list[Key]:
-    keys = []
-    while len(queue):
-        keys.append(await queue.get())
-    for key in keys:
-        queue.done(key)
-    return keys
 
 
 async def test_a_key_added_many_times_is_taken_once() -> None:
@@ -447,3 +429,53 @@ async def test_a_flow_at_its_limit_is_passed_over_and_goes_on_in_order_when_a_ke
     assert await getter == urgent
     queue.done(urgent)
     assert await queue.get() == B
+
+
+async def test_a_queue_is_open_from_its_creation_until_it_is_shut_down() -> None:
+    queue = make()
+    assert (queue.name, queue.per_turn) == ("test", math.inf)
+    assert queue.closed is False
+    queue.shut_down()
+    assert queue.closed is True
+
+
+async def test_a_closed_queue_counts_no_request_but_takes_back_a_running_key() -> None:
+    metrics = RecordingMetrics()
+    queue = make(metrics=metrics)
+    queue.add(A)
+    await queue.get()
+    queue.shut_down()
+    queue.add(B)
+    queue.add_after(C, 1)
+    queue.add_rate_limited(A)
+    queue.done(A)
+    assert (queue.snapshot(), queue.failures(A)) == ([], 0)
+    assert (metrics.adds, metrics.retries, metrics.works) == (1, 0, [0])
+
+
+async def test_the_flow_of_a_key_can_be_chosen_and_outlasts_a_reopening() -> None:
+    queue = make(turn=lambda key: key.name)
+    for _ in range(2):
+        for key in (A, Key("two", "a"), B):
+            queue.add(key)
+        assert await drain(queue) == [A, B, Key("two", "a")]
+        queue.shut_down()
+        queue.reopen()
+
+
+async def test_only_add_drops_the_priority_of_the_run_unless_told_otherwise() -> None:
+    requests: list[tuple[Callable[[WorkQueue[Key]], object], int]] = [
+        (lambda queue: queue.add(A), 0),
+        (lambda queue: queue.add(A, priority=None), 5),
+        (lambda queue: queue.add_after(A, 0), 5),
+        (lambda queue: queue.add_after(A, 0, priority=2), 2),
+        (lambda queue: queue.add_after(A, 1), 5),
+        (lambda queue: queue.add_rate_limited(A), 5),
+        (lambda queue: queue.add_rate_limited(A, priority=2), 2),
+    ]
+    for request, priority in requests:
+        queue = make()
+        queue.add(A, priority=5)
+        await queue.get()
+        request(queue)
+        assert queue.snapshot()[0].priority == priority
