@@ -5,7 +5,6 @@ from __future__ import annotations
 from collections.abc import Iterable
 from typing import Any
 
-import msgspec
 import pytest
 from hypothesis import settings
 from hypothesis import strategies as st
@@ -16,44 +15,7 @@ from fivespot.runtime.cache.store import Store
 from fivespot.runtime.objects import Change, ChangeType, Key, Object, Write, decode_head
 
 from .fakes import Recorder
-
-
-def obj(name: str, version: int, uid: str = "u1", **labels: str) -> Object:
-    metadata = {"name": name, "namespace": "ns", "uid": uid, "resourceVersion": str(version), "labels": labels}
-    return Object.parse(msgspec.json.encode({"metadata": metadata}))
-
-
-def key(name: str) -> Key:
-    return Key("ns", name)
-
-
-def quiet(what: str, error: BaseException, key: Key | None) -> None:
-    raise AssertionError(what) from error
-
-
-class Fixture:
-    """A store whose changes are passed to a recorder."""
-
-    def __init__(self) -> None:
-        self.store = Store(quiet)
-        self.seen = Recorder()
-
-    def tell(self, changes: Iterable[Change]) -> list[str]:
-        start = len(self.seen.told)
-        for change in changes:
-            self.seen(change)
-        return self.seen.lines[start:]
-
-    def event(self, state: Object) -> list[str]:
-        admitted = self.store.admit(state.head)
-        return self.tell(self.store.put(admitted, state)) if admitted else []
-
-    def listed(self, version: int, *states: Object) -> list[str]:
-        staging = self.store.begin()
-        for state in states:
-            if not staging.reuse(state.head):
-                staging.put(state.key, state)
-        return self.tell(change for changes in self.store.commit(version) for change in changes)
+from .stores import Fixture, key, obj, quiet
 
 
 @pytest.fixture
