@@ -1,5 +1,6 @@
 """The label and the receipt. Hosts keep the guard of an earlier version, so the formats are written out here."""
 
+import time
 from datetime import UTC, datetime
 
 import pytest
@@ -27,6 +28,16 @@ def test_a_receipt_has_the_time_the_cause_and_the_lending(cause, word):
     assert read_receipt(text).cause is cause
 
 
+@pytest.fixture
+def host_outside_utc():
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setenv("TZ", "EST5")
+        time.tzset()
+        yield
+    time.tzset()
+
+
+@pytest.mark.usefixtures("host_outside_utc")
 def test_a_receipt_is_written_in_utc_with_whole_seconds():
     local = datetime.fromisoformat("2026-03-13T19:04:30.9+02:00")
     assert Receipt(local, StopCause.DEADLINE, "09af").encode() == RECEIPT
@@ -70,11 +81,11 @@ def test_a_stop_time_before_all_unix_times_is_still_one_that_a_guard_reads(year)
 
 
 @pytest.mark.parametrize(
-    ("label", "time"),
+    ("label", "instant"),
     [("1773421470", "2026-03-13T17:04:30"), ("1", "1970-01-01T00:00:01"), ("99999999999", "5138-11-16T09:46:39")],
 )
-def test_a_label_is_read_as_a_time_in_utc(label, time):
-    assert read_time_label(label).isoformat() == f"{time}+00:00"
+def test_a_label_is_read_as_a_time_in_utc(label, instant):
+    assert read_time_label(label).isoformat() == f"{instant}+00:00"
 
 
 @pytest.mark.parametrize("label", [None, "", "never", "now", "0", "017", "-1", "1.5", "17s", "17\n", "1٧", "1" * 12])

@@ -256,6 +256,11 @@ def test_the_message_has_the_providers_cause_or_else_the_state_that_kubernetes_d
     assert cause in message
 
 
+@pytest.mark.parametrize("state", [None, 1, "", "\n"])
+def test_a_state_that_cannot_be_shown_leaves_no_gap_in_the_message(state) -> None:
+    assert "" not in read({"active": True, "conditions": [ready(state)]}).message.split(" ")
+
+
 @pytest.mark.parametrize("other", [5, None, {"type": 3}, {"type": "Synced", "status": "True"}, CERTAIN])
 def test_the_ready_condition_is_found_behind_any_other_entry(other) -> None:
     assert read({"active": True, "conditions": [other, ready("False", reason="Broken")]}).display.reason == "Broken"
