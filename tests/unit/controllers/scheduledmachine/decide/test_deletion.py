@@ -11,7 +11,7 @@ import pytest
 from fivespot.api import Phase, names
 from fivespot.contract import Resolution
 from fivespot.controllers.scheduledmachine.decide.decision import decide
-from fivespot.controllers.scheduledmachine.decide.down import FINALIZER_TIMEOUT
+from fivespot.controllers.scheduledmachine.decide.down import FINALIZER_TIMEOUT, overdue
 from fivespot.controllers.scheduledmachine.decide.plan import DeleteChildren, DeleteMachine, DropFinalizer, PatchMachine
 from fivespot.controllers.scheduledmachine.observe.siblings import Siblings
 from fivespot.controllers.scheduledmachine.observe.snapshot import ChildRole, Question, Snapshot
@@ -196,3 +196,30 @@ def test_a_block_waits_for_the_other_machines_of_its_server_unless_it_is_deleted
     plan = decide(replace(s, siblings=Siblings(in_use="web-2 has a Machine")))
     assert (plan.reason == "WaitingForServer", plan.settled, plan.nothing_left) == (waits, not waits, True)
     assert bool(steps(plan, DropFinalizer)) is s.head.deleting
+
+
+@pytest.mark.contract("B3.3")
+def test_a_forced_removal_of_the_finalizer_keeps_the_other_steps_and_waits_for_no_answer() -> None:
+    plan = decide(deleted(ago=LIMIT, machine=ready_machine(), force_finalizer=True))
+    assert (plan.steps, plan.recheck) == ((DeleteMachine(ready_machine()), DropFinalizer(forced=True)), True)
+    searching = decide(deleted(ago=LIMIT, stored=stored_status({}), force_finalizer=True))
+    assert (searching.ask, searching.steps) == (None, (DropFinalizer(forced=True),))
+
+
+@pytest.mark.contract("B3.3")
+def test_an_overdue_deletion_that_cannot_see_its_machine_says_why() -> None:
+    (event,) = decide(deleted(ago=9000, machine_known=Known.UNKNOWN, machine_why="403 Forbidden")).events
+    assert (event.reason, "403 Forbidden" in event.message) == ("FinalizerCleanupTimeout", True)
+
+
+@pytest.mark.contract("B3.3")
+def test_a_finalizer_whose_removal_keeps_failing_is_overdue_and_not_removed_twice() -> None:
+    s = deleted(ago=LIMIT, force_finalizer=True)
+    plan = overdue(s, decide(s))
+    assert (plan.overdue, plan.steps) == (True, (DropFinalizer(),))
+
+
+@pytest.mark.contract("B3.3")
+def test_the_warning_states_the_limit_of_a_long_drain() -> None:
+    s = deleted(ago=9000, machine=machine(deleting=True), spec=spec(drain_timeout=timedelta(hours=1)))
+    assert "130 min" in decide(s).events[0].message

@@ -7,8 +7,9 @@ import pytest
 from fivespot.api import names
 from fivespot.contract.reclaim import ANNOTATION_EMERGENCY
 from fivespot.controllers.scheduledmachine.decide.decision import decide
-from fivespot.controllers.scheduledmachine.decide.drain import drain_patch
-from fivespot.controllers.scheduledmachine.decide.plan import DeleteMachine
+from fivespot.controllers.scheduledmachine.decide.drain import drain_end, drain_message, drain_patch, edited_drain_patch
+from fivespot.controllers.scheduledmachine.decide.plan import DeleteMachine, PatchMachine
+from fivespot.controllers.scheduledmachine.observe.booking import Booking
 from fivespot.lending.cluster_api import EXCLUDE_DRAIN, EXCLUDE_VOLUMES, Known
 from fivespot.lending.controls import Want
 from fivespot.runtime.objects import replace
@@ -25,8 +26,9 @@ from unit.controllers.scheduledmachine.build import (
     snapshot,
     spec,
     steps,
+    stored_status,
 )
-from unit.controllers.scheduledmachine.decide.deadlines import draining, lent
+from unit.controllers.scheduledmachine.decide.deadlines import closing, draining, lent, minute
 
 CAUSES = {
     "close": snapshot(DOWN),
@@ -146,3 +148,129 @@ def test_the_stop_holds_back_only_a_deadline_and_a_refusal_every_patch():
 def test_only_our_own_exclusion_of_the_drain_is_undone(found, undone):
     [patch] = drain_patch(snapshot(), Want.INACTIVE, found, None)
     assert ((EXCLUDE_DRAIN, None) in patch.annotations) is undone
+
+
+EMERGENCY = CAUSES["emergency"].head
+
+
+@pytest.mark.contract("B11.4")
+@pytest.mark.parametrize(
+    ("s", "end"),
+    [
+        (lent(UP), None),
+        (lent(closing(10)), 8),
+        (lent(closing(2)), 1),
+        (lent(closing(2), machine=draining(-0.5)), 0.5),
+        (lent(UP, head=EMERGENCY), 1),
+        (lent(UP, head=EMERGENCY, machine=draining(-3)), -2),
+        (lent(closing(10), head=EMERGENCY), 1),
+    ],
+)
+def test_a_drain_ends_with_the_reserve_or_a_minute_after_the_deletion_in_an_emergency(s, end):
+    assert drain_end(s, s.machine) == (end and minute(end))
+
+
+@pytest.mark.contract("B2.6")
+def test_only_the_kill_switch_marks_the_drain_as_excluded_by_it():
+    [patch] = drain_patch(snapshot(), Want.KILLED, machine(), None)
+    assert dict(patch.annotations) == EXCLUDED | {names.ANNOTATION_DRAIN_EXCLUDED_BY: "killSwitch"}
+    assert drain_patch(snapshot(), Want.STOPPED_ON_HOST, machine(), NOW) == (
+        PatchMachine(machine(), drain_seconds=0, optional=True),
+    )
+
+
+def test_a_machine_that_outlives_the_kill_switch_loses_all_of_its_annotations():
+    [patch] = drain_patch(snapshot(), Want.INACTIVE, machine(annotations=KILLED), None)
+    assert dict(patch.annotations) == dict.fromkeys((*EXCLUDED, names.ANNOTATION_DRAIN_EXCLUDED_BY))
+
+
+@pytest.mark.parametrize(
+    ("found", "ends", "patched"),
+    [
+        (draining(0, 100), 130, []),
+        (draining(0, 100), 131, [131]),
+        (draining(0, 100), 69, [69]),
+        (machine(annotations={}, drain_seconds=None), 60, [60]),
+        (machine(annotations={}, drain_seconds=None, deleting_reason="DeletingNode"), 0, [0]),
+        (machine(annotations=EDITED, drain_seconds=None), 900, [300]),
+    ],
+)
+def test_the_timeout_follows_a_deadline_that_moves_by_more_than_30_seconds(found, ends, patched):
+    assert timeouts(found, ends) == patched
+
+
+def test_the_longest_timeout_that_was_set_is_not_set_again():
+    assert timeouts(draining(0, 999_999_999), seconds=999_999_999) == []
+
+
+def made_from(template, found):
+    notes = found.head.annotations | {names.ANNOTATION_TEMPLATE_HASH: template}
+    return replace(found, head=replace(found.head, annotations=notes))
+
+
+@pytest.mark.contract("B2.5")
+@pytest.mark.parametrize(
+    ("found", "own_shutdown", "patched"),
+    [
+        (draining(0, 60), True, []),
+        (draining(0, 60), False, [300]),
+        (draining(0, 600), True, [300]),
+        (made_from("older", draining(0, 60)), True, [300]),
+        (made_from("older", draining(0, 60, deleting_reason="DeletingNode")), False, []),
+        (
+            machine(annotations={names.ANNOTATION_TEMPLATE_HASH: HASH, names.ANNOTATION_DRAIN_SECONDS: "60"}),
+            True,
+            [300],
+        ),
+    ],
+)
+def test_a_machine_that_is_replaced_gets_the_timeout_of_the_spec_unless_we_shortened_it(found, own_shutdown, patched):
+    s = snapshot(machine=found, stored=stored_status(shutdownRequestedTime=at(minutes=9) if own_shutdown else None))
+    assert [patch.drain_seconds for patch in edited_drain_patch(s, found)] == patched
+
+
+@pytest.mark.contract("B2.5")
+@pytest.mark.parametrize(
+    ("found", "patched", "told"),
+    [
+        (machine(drain_seconds=420), None, "7 min"),
+        (machine(drain_seconds=420), 180, "3 min"),
+        (machine(drain_seconds=420), 0, "without drain"),
+        (machine(drain_seconds=None), None, "no time limit"),
+        (machine(annotations=EXCLUDED), None, "without drain"),
+        (machine(annotations=EXCLUDED), 180, "3 min"),
+    ],
+)
+def test_status_states_the_drain_that_the_machine_has_once_it_is_patched(found, patched, told):
+    patch = () if patched is None else (PatchMachine(found, drain_seconds=patched),)
+    assert drain_message(snapshot(), Want.INACTIVE, found, patch).endswith(told)
+
+
+BOOKING = Booking(NOW, None, "booked")
+
+
+@pytest.mark.parametrize(
+    ("s", "want", "named"),
+    [
+        (snapshot(booking=BOOKING), Want.BOOKED, "booking"),
+        (snapshot(booking=BOOKING), Want.RECLAIMED, "booking"),
+        (lent(UP, booking=BOOKING), Want.BOOKED, "booking"),
+        (lent(DOWN, booking=BOOKING), Want.INACTIVE, "spec.handback"),
+        (snapshot(booking=BOOKING, spec=spec(drain_timeout=timedelta())), Want.BOOKED, "nodeDrainTimeout"),
+    ],
+)
+def test_a_booking_is_blamed_for_a_missing_drain_unless_the_spec_is_the_cause(s, want, named):
+    message = drain_message(s, want, machine(annotations=EXCLUDED), ())
+    assert [each for each in ("booking", "spec.handback", "nodeDrainTimeout") if each in message] == [named]
+
+
+def test_status_adds_what_the_deletion_waits_for_and_why_a_patch_was_refused():
+    def message(s, **view):
+        return drain_message(s, Want.INACTIVE, machine(**view), ())
+
+    plain = message(snapshot())
+    assert message(snapshot(), deleting_reason="DrainingNode") == f"{plain}: DrainingNode"
+    assert message(snapshot(), deleting_reason="DrainingNode", deleting_message="PDB web") == f"{plain}: PDB web"
+    refused = message(snapshot(refusal=refusal(optional=True)))
+    assert refused.startswith(plain)
+    assert "quota exceeded" in refused

@@ -7,7 +7,7 @@ from datetime import timedelta
 
 import pytest
 
-from fivespot.api import names
+from fivespot.api import Reason, names
 from fivespot.controllers.scheduledmachine.decide.decision import decide
 from fivespot.controllers.scheduledmachine.decide.plan import CreateReleasingMachine, DeleteChildren, DeleteMachine
 from fivespot.controllers.scheduledmachine.decide.release import (
@@ -30,8 +30,10 @@ from support.rig import KEY, in_memory, is_deleting, one_machine, uid
 from unit.controllers.scheduledmachine.build import (
     CLUSTER,
     DOWN,
+    INFRASTRUCTURE,
     NO_CLUSTER,
     NOW,
+    UNKNOWN_CLUSTER,
     child,
     machine,
     refusal,
@@ -264,6 +266,7 @@ def held(view):
     [
         ({}, True),
         ({"templates": TemplateState(Known.NO)}, False),
+        ({"templates": TemplateState(Known.UNKNOWN)}, False),
         ({"children": (STUCK, child(ChildRole.BOOTSTRAP, ours=False))}, False),
     ],
 )
@@ -279,6 +282,8 @@ def test_a_releasing_machine_refers_to_no_unknown_kind_or_foreign_object(changes
         {"machine": machine(ours=False)},
         {"cluster": replace(CLUSTER, paused=True)},
         {"cluster": NO_CLUSTER},
+        {"cluster": UNKNOWN_CLUSTER},
+        {"children": (child(ChildRole.INFRASTRUCTURE, deleting=True, ours=False),)},
         {"stopped": "audit"},
         {"spec": spec(problems=("wrong",))},
     ],
@@ -311,6 +316,8 @@ def test_a_plan_that_deletes_leftovers_wakes_when_they_should_be_released():
         (machine(), {"children": (STUCK,)}, False),
         (held(machine()), {"children": (STUCK,)}, True),
         (machine(), {}, True),
+        (machine(), {"children": (child(ChildRole.INFRASTRUCTURE, deleting=True, ours=False),)}, False),
+        (machine(), {"children": (child(ChildRole.INFRASTRUCTURE), child(ChildRole.BOOTSTRAP, deleting=True))}, True),
         (machine(deleting=True), {}, False),
         (machine(), {"refusal": refusal()}, False),
     ],
@@ -334,3 +341,35 @@ def test_a_releasing_machine_is_deleted_once_it_is_held_or_not_needed(found, cha
 def test_missing_bootstrap_data_are_named_while_a_provider_keeps_a_deleted_object(kept, data, refused, named):
     patches = placeholder_bootstrap_patch(snapshot(children=(kept,), refusal=refused), machine(bootstrap_data=data))
     assert [(patch.no_bootstrap_data, patch.optional) for patch in patches] == ([(True, True)] if named else [])
+
+
+@pytest.mark.contract("B9.1")
+def test_a_remote_machine_is_given_the_placeholder_before_its_own_deletion():
+    remote = held(child(ChildRole.INFRASTRUCTURE, resource=replace(INFRASTRUCTURE, kind="RemoteMachine")))
+    [patch] = placeholder_bootstrap_patch(snapshot(children=(remote,)), machine())
+    assert (patch.machine, patch.no_bootstrap_data) == (machine(), True)
+    assert placeholder_bootstrap_patch(snapshot(), machine()) == ()
+
+
+@pytest.mark.contract("B15.2")
+def test_a_release_that_waits_for_the_machine_of_a_sibling_names_it():
+    plan = release(siblings=Siblings(in_use="web-2 has a Machine", has_machine=True))
+    assert (plan.reason, plan.message) == (Reason.WAITING_FOR_SERVER, "web-2 has a Machine")
+
+
+def test_a_leftover_whose_deletion_time_cannot_be_read_is_given_the_whole_wait():
+    plan = release(children=(replace(STUCK, head=replace(STUCK.head, deletion_timestamp="garbage")),))
+    assert (plan.steps, plan.wake) == ((), DUE + timedelta(seconds=10))
+
+
+def test_status_explains_a_releasing_machine_or_why_it_cannot_be_deleted():
+    assert "Machine web-1" in plan_releasing_machine(snapshot(DOWN), IDLE, machine()).message
+    refused = plan_releasing_machine(snapshot(DOWN, refusal=refusal()), IDLE, machine())
+    assert (refused.message, refused.want, refused.verdict) == ("quota exceeded", IDLE.want, IDLE.verdict)
+
+
+@pytest.mark.contract("B9.2")
+def test_a_shutdown_deletes_its_releasing_machine_and_does_not_report_it_as_its_machine():
+    releasing = held(machine(annotations={names.ANNOTATION_RELEASING: ""}))
+    plan = decide(snapshot(DOWN, machine=releasing, children=(STUCK,)))
+    assert (plan.steps, plan.machine) == ((DeleteMachine(releasing),), None)
