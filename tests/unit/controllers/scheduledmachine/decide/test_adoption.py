@@ -8,6 +8,7 @@ from fivespot.api import Phase, Reason, names
 from fivespot.controllers.scheduledmachine.decide.adoption import close_update
 from fivespot.controllers.scheduledmachine.decide.decision import decide
 from fivespot.controllers.scheduledmachine.decide.plan import DeleteMachine, DropFinalizer, PatchMachine
+from fivespot.controllers.scheduledmachine.observe.snapshot import ChildRole
 from fivespot.lending.cluster_api import Known
 from fivespot.lending.controls import Want
 from unit.controllers.scheduledmachine.build import (
@@ -19,6 +20,7 @@ from unit.controllers.scheduledmachine.build import (
     adopted,
     annotated,
     at,
+    child,
     controller,
     head,
     in_seconds,
@@ -117,6 +119,11 @@ def test_a_machine_that_cannot_be_adopted_is_an_error_with_its_remedy(found, rem
     assert remedy in plan.message
 
 
+def test_a_machine_that_cannot_be_adopted_fails_the_deletion_for_any_cause():
+    plan = decide(snapshot(machine=restored_machine(UID), children=(), spec=spec(kill_switch=True)))
+    assert (plan.reason, plan.steps) == (Reason.MACHINE_DELETION_FAILED, ())
+
+
 def arrived(seconds, recorded="uid-before"):
     """A Machine that a restore brought so long ago, and that is adopted already."""
     return with_head(
@@ -143,11 +150,12 @@ def test_the_deletion_of_a_restored_machine_waits_two_minutes_for_its_other_obje
     [
         (arrived(120), {}),
         (arrived(0), {"children": adopted()}),
+        (arrived(0), {"children": tuple(child(role, ours=False) for role in ChildRole)}),
         (arrived(0), {"spec": spec(kill_switch=True)}),
         (arrived(0, recorded=UID), {}),
         (with_head(arrived(0), creation_timestamp=""), {}),
     ],
-    ids=["waited", "complete", "kill-switch", "not-restored", "undated"],
+    ids=["waited", "complete", "not-yet-ours", "kill-switch", "not-restored", "undated"],
 )
 def test_no_other_deletion_waits_for_a_restore(found, changes):
     assert steps(unwanted(found, **changes), DeleteMachine)

@@ -280,6 +280,13 @@ def test_the_same_children_are_built_from_an_object_whose_templates_stay_encoded
     assert [each["metadata"]["annotations"][names.ANNOTATION_TEMPLATE_HASH] for each in sent] == ["known"] * 3
 
 
+def test_the_guard_is_added_to_an_encoded_template_that_needs_nothing_else():
+    body = stored(bootstrapSpec=bootstrap(kind="KubeadmConfig"))
+    body["metadata"]["resourceVersion"] = "1"
+    source = source_of(Object.parse(json.dumps(body).encode()))
+    assert build_embedded(source, "bootstrapSpec", known_hash="known", guard=SAMPLE_MARK)["spec"]["files"]
+
+
 # The hash -------------------------------------------------------------------------------------------------------
 
 HASHED = ("clusterName", "bootstrapSpec", "infrastructureSpec", "machineTemplate", "nodeTaints", "nodeDrainTimeout")

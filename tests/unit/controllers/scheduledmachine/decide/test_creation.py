@@ -25,6 +25,7 @@ from fivespot.runtime.objects import replace
 from unit.controllers.scheduledmachine.build import (
     BLIND,
     BOOTSTRAP,
+    LOST,
     NO_CLUSTER,
     NOW,
     UID,
@@ -43,6 +44,7 @@ from unit.controllers.scheduledmachine.build import (
     spec,
     steps,
     stored_status,
+    with_head,
 )
 from unit.controllers.scheduledmachine.decide.deadlines import closing, minute
 
@@ -216,6 +218,24 @@ def test_a_leftover_is_reused_only_with_the_right_taints_and_guard_and_on_a_free
 )
 def test_a_shutdown_lasts_while_something_of_it_is_left_and_nothing_is_created(changes, kept):
     assert decide(snapshot(stored=SHUTDOWN, **changes)).shutdown_requested == (minute(-9) if kept else None)
+
+
+@pytest.mark.contract("B2.7")
+def test_taints_that_the_node_registers_with_are_neither_rehearsed_nor_missed_on_the_machine():
+    assert not creation(snapshot(spec=KUBEADM_TAINTED)).rehearse
+    assert decide(snapshot(spec=KUBEADM_TAINTED, machine=machine())).steps == ()
+
+
+@pytest.mark.contract("A8")
+def test_a_held_verdict_is_enough_to_make_room_and_to_complete_a_creation():
+    assert decide(snapshot(LOST, children=(OUTDATED,))).steps == (DeleteChildren((OUTDATED,)),)
+    assert steps(decide(snapshot(LOST, machine=machine(), children=adopted()[:1])), CreateChildren)
+
+
+def test_leftovers_that_are_going_already_need_no_question_about_their_machine():
+    going = tuple(with_head(each, deletion_timestamp=at()) for each in adopted("m-2"))
+    plan = decide(snapshot(children=going))
+    assert (plan.ask, plan.reason) == (None, Reason.WAITING_FOR_DELETION)
 
 
 @pytest.mark.contract("A15")

@@ -38,6 +38,7 @@ from unit.controllers.scheduledmachine.build import (
     annotated,
     child,
     entries,
+    head,
     in_seconds,
     machine,
     restored_machine,
@@ -216,6 +217,18 @@ def test_a_manager_that_starts_takes_the_result_from_status_until_it_has_one_of_
 def test_the_dry_runs_are_repeated_at_once_when_one_of_their_inputs_changes(changes):
     s = snapshot(DOWN, stored=STORED_PASS, **changes)
     assert (launch_check(s), check_due(s, CLOSED, minute(-1))) == (None, NOW)
+
+
+def test_the_version_of_the_cluster_is_an_input_only_where_a_machine_gets_it():
+    def hashes(**terms):
+        clusters = (replace(CLUSTER, version=version) for version in ("v1.33.1", "v1.34.4"))
+        return {launch_inputs(snapshot(spec=spec(**terms), cluster=cluster)) for cluster in clusters}
+
+    assert (len(hashes(bootstrap=KUBEADM)), len(hashes())) == (2, 1)
+
+
+def test_a_machine_on_hold_is_not_checked():
+    assert check_due(snapshot(DOWN, head=head(annotations={names.ANNOTATION_PAUSED: ""})), CLOSED, NOW) is None
 
 
 def test_the_hash_of_known_inputs_never_changes():

@@ -232,6 +232,7 @@ def test_our_own_drain_is_no_loss_when_the_schedule_opens_again() -> None:
         ({}, {}, True),
         ({"tainted": False}, {}, False),
         ({"template_hash": "edited"}, {}, False),
+        ({}, {"provider_id": "x://1"}, True),
         ({}, {"taints": 1}, False),
         ({}, {"node": "node-1"}, False),
         ({}, {"api_version": ""}, False),

@@ -185,10 +185,11 @@ def test_a_faulty_machine_counts_as_a_replacement_and_one_of_our_own_shutdown_do
     assert plan.shutdown_requested == (None if replacement else NOW)
 
 
-def test_the_replacement_of_a_machine_that_cannot_start_continues_the_shutdown():
-    stored = stored_status(shutdownRequestedTime=at(seconds=30))
+@pytest.mark.parametrize(("ago", "begun"), [(30, in_seconds(-30)), (-30, NOW)], ids=["past", "clock-set-back"])
+def test_the_replacement_of_a_machine_that_cannot_start_continues_the_shutdown(ago, begun):
+    stored = stored_status(shutdownRequestedTime=at(seconds=ago))
     plan = decide(snapshot(machine=machine(bootstrap_data=names.NO_BOOTSTRAP_DATA), stored=stored))
-    assert plan.shutdown_requested == in_seconds(-30)
+    assert plan.shutdown_requested == begun
 
 
 @pytest.mark.parametrize("found", [machine(remediate=True), machine(deleting=True)], ids=["replaced", "deleted"])

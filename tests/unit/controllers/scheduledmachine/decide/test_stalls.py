@@ -197,6 +197,11 @@ def test_a_provider_is_blamed_only_while_nothing_else_is_awaited(stall, changes,
     assert stall(plan=replace(WAITS, **changes)).stalled is reported
 
 
+@pytest.mark.parametrize("stall", [unstarted, unreleased])
+def test_no_provider_is_blamed_while_the_machine_is_on_hold(stall):
+    assert not stall(head=head(annotations={names.ANNOTATION_PAUSED: ""})).stalled
+
+
 def test_a_deleted_object_does_not_stall_a_start_and_a_living_one_no_removal():
     assert unstarted(children=(stuck(),)) == WAITS
     assert unreleased(*adopted(), machine=machine()) == WAITS

@@ -133,3 +133,9 @@ def test_taints_that_are_refused_or_dropped_are_one_problem_with_one_remedy():
 def test_a_machine_without_taints_is_the_same_however_that_is_written():
     assert not taints_differ({"spec": {"taints": None}}, {})
     assert not taints_differ({"spec": {"taints": []}}, {"spec": {}})
+
+
+def test_the_message_for_a_taken_name_has_the_object_and_a_way_out():
+    message = step_errors.name_taken("Machine team-a/web-1")
+    assert message.startswith("Machine team-a/web-1")
+    assert "another name" in message
