@@ -9,9 +9,11 @@ export PYTHONPATH := justfile_directory() / "tools"
 # Tests start hundreds of interpreters; without cached bytecode each compiles the package again.
 unexport PYTHONDONTWRITEBYTECODE
 
-# More workers than two cores, because tests wait, most of all on a real server; each control plane takes about 1 GB.
-jobs := env("FIVESPOT_TEST_JOBS", "3")
-server_jobs := env("FIVESPOT_TEST_JOBS", "4")
+# Each worker collects all tests again, so more workers than two cores pay only where tests wait for other programs.
+# A control plane takes about 1 GB.
+unit_jobs := env("FIVESPOT_TEST_JOBS", "2")
+system_jobs := env("FIVESPOT_TEST_JOBS", "3")
+real_jobs := env("FIVESPOT_TEST_JOBS", "4")
 
 # In the order of collection: sorted by size, files with a single test would come last, and they take longest.
 by_file := "--dist loadfile --no-loadscope-reorder"
@@ -42,7 +44,7 @@ docs *ARGS:
     @python tests/support/doc_commands.py
     @exec python -m docsite "$@"
 
-# Lint and the pure tests, in under a minute; with a PATH, the tests in it (--programs adds the costly ones)
+# Lint and the pure tests, in under a minute; with a PATH, the tests in it (--long adds those that CI leaves out)
 quick *ARGS:
     #!/usr/bin/env bash
     set -euo pipefail
@@ -51,29 +53,31 @@ quick *ARGS:
     done
     exec {{ just }} _beside-lint pytest -q {{ pure }} {{ sweeps }} "$@"
 
-# Lint and the fast tests, which need no build and no root, in up to 10 minutes; arguments go to pytest
+# Lint and tests/unit, which need no build and no root, in a few minutes; arguments go to pytest
 test *ARGS:
-    @{{ just }} _beside-lint {{ just }} _tests "$@"
+    @{{ just }} _beside-lint {{ just }} _tests {{ unit_jobs }} tests/unit "$@"
     @PYTHONPATH="$PYTHONPATH:tests" python -m support.contract_page
 
-# The costly tests, and those on a real control plane, Cluster API and node: up to about an hour once built; arguments go to pytest
+# tests/system: whole managers, simulations and shell scripts in memory, in about a quarter of an hour; arguments go to pytest
+test-system *ARGS: build-controlplane
+    @{{ just }} _tests {{ system_jobs }} tests/system "$@"
+
+# tests/real, tests/hosts and tests/browser: real programs, in about a quarter of an hour once built; arguments go to pytest
 test-real *ARGS: build-controlplane
-    @python -m compileall -qq -j 0 fivespot tools
-    @pytest --server real -m "(server or programs or costly) and not alone" -n {{ server_jobs }} {{ by_file }} "$@"
+    @{{ just }} _tests {{ real_jobs }} "tests/real tests/hosts tests/browser" "$@"
 
 # Run the demo, the daily commands and both clients on the lowest dependencies that pyproject.toml allows; needs Python 3.11
 test-lowest:
     @uv venv --quiet --clear --python .venv/bin/python .cache/lowest
     @python -m pip --python .cache/lowest/bin/python install --quiet --no-deps --no-compile --require-hashes --only-binary=:all: -r requirements/lowest.txt
     PYTHONPATH="$PWD" .cache/lowest/bin/python -m fivespot.cli demo --headless --for 20s
-    PYTHONPATH="$PWD" .cache/lowest/bin/python -m pytest --noconftest tests/laptop tests/unit/runtime/client/test_{http,api_client,socks}.py
+    PYTHONPATH="$PWD" .cache/lowest/bin/python -m pytest --noconftest tests/system/laptop tests/unit/runtime/client/test_{http,api_client,socks}.py
 
-# The first lines compile a fresh checkout once; otherwise every worker would, and every program that a test starts.
+# The first line compiles a fresh checkout once; otherwise every worker would, and every program that a test starts.
 [no-exit-message]
-_tests *ARGS:
+_tests JOBS FOLDERS *ARGS:
     @python -m compileall -qq fivespot tools
-    @test -d tests/e2e/__pycache__ || pytest --collect-only >/dev/null 2>&1 || true
-    @pytest -n {{ jobs }} {{ by_file }} "$@"
+    @pytest -n {{ JOBS }} {{ by_file }} -o testpaths="{{ FOLDERS }}" "${@:3}"
 
 # mypy keeps one core busy, and pytest's start the other. Its findings are printed last, where they are seen.
 [no-exit-message]
@@ -94,15 +98,15 @@ lint:
     ruff format --check .
     @command -v shellcheck >/dev/null || { echo "shellcheck has no wheel for this machine; install it, as with apt-get install shellcheck" >&2; exit 1; }
     shellcheck --external-sources --check-sourced fivespot/guard/host/fivespot-host
-    shellcheck --external-sources --check-sourced servers/prepare-server servers/pack $(grep -rl '^#!' servers/files) tests/unit/servers/programs/*
+    shellcheck --external-sources --check-sourced servers/prepare-server servers/pack $(grep -rl '^#!' servers/files) tests/system/servers/programs/*
     grep -rh '^Exec.*sh -c' servers/files | cut -d "'" -f 2 | shellcheck --shell=sh -
     shellcheck --external-sources $(grep -rl '^#!/bin/sh' tools/testhosts/files tools/testservers/files) tools/testhosts/files/*.sh tools/testguest/files/init
     lint-imports --no-cache
     mypy fivespot tools benchmarks examples hatch_build.py
 
-# The tests of `test` with a report of the package's coverage, also in htmlcov/; arguments go to pytest
-coverage *ARGS:
-    pytest -n {{ jobs }} {{ by_file }} --timeout 600 --cov --cov-report term:skip-covered --cov-report html "$@"
+# tests/unit and tests/system with a report of the package's coverage, also in htmlcov/; arguments go to pytest
+coverage *ARGS: build-controlplane
+    @{{ just }} _tests {{ system_jobs }} "tests/unit tests/system" --cov --cov-report term:skip-covered --cov-report html "$@"
 
 # Run the checks that take too long for CI, all or those that you name; reports go to .cache/proofs (--help lists them)
 [no-exit-message]
@@ -164,7 +168,7 @@ package:
 
 # Run random days of the whole system, about a second each (--help for options)
 simulate *ARGS:
-    @PYTHONPATH="$PYTHONPATH:tests" exec nice python -m simulation "$@"
+    @PYTHONPATH="$PYTHONPATH:tests" exec nice python -m system.simulation "$@"
 
 # Run one benchmark and print its table (--help lists them)
 bench *ARGS:

@@ -12,6 +12,7 @@ from typing import Any, cast
 
 import pytest
 import structlog
+import whenever
 from hypothesis import HealthCheck, settings
 
 import harness.wait
@@ -24,22 +25,23 @@ from controlplane import (
     cluster_api_crds,
     kubernetes_version,
     machine_crds,
+    on_newest_kubernetes,
     read_crds,
     stand_in_crds,
 )
-from controlplane.versions import NO_PROGRAMS
+from controlplane.versions import NEWEST_KUBERNETES, NO_PROGRAMS
 from fivespot.testing.virtual_time import VirtualTimeLoop
 from harness import ManagerProcess, install
 from support import make_namespace, no_skips, shipped_roles
 from support.busy_machine import PatientLoop, overload
 from support.cluster import empty_namespace
-from support.collect_once import CollectOnce
 from support.contract_page import ContractMarks
+from support.cpu_budgets import CpuMeter, CpuTable
 from support.embedded import RealOnly, ServedControlPlane
+from support.embedded.selection import EmbeddedSelection, takes_server
 from support.folder_scheduler import FolderScheduling
 from support.log_folder import begin_run, log_folder, worker_name
-from support.selection import Selection, has_programs, on_embedded, tolerates_load
-from support.slowest_files import SlowestFiles
+from support.tiers import Tiers, has_programs, on_embedded
 
 REPOSITORY = Path(__file__).resolve().parents[1]
 OWN_CRDS = REPOSITORY / "manifests" / "crds"
@@ -49,6 +51,9 @@ settings.register_profile("random", deadline=None, suppress_health_check=[Health
 settings.register_profile("fivespot", settings.get_profile("random"), derandomize=True)
 settings.load_profile("fivespot")
 
+# The oracles' zone data come from the same package as the product's, not from the machine.
+whenever.reset_tzpath(())
+
 _FAILED = pytest.StashKey[bool]()
 _COLLECT_AFTER = 20_000
 """Allocations between garbage collections; Python's default suits a much smaller heap than that of a test run."""
@@ -57,13 +62,15 @@ _COLLECT_AFTER = 20_000
 def pytest_addoption(parser: pytest.Parser) -> None:
     """Add this repository's options to pytest's."""
     group = parser.getgroup("fivespot", "fivespot's own tests")
-    group.addoption("--server", choices=("real", "embedded"), default="embedded", help="the API server (embedded)")
-    group.addoption("--programs", action="store_true", help="also the costly tests, and those with built programs")
-    group.addoption("--long", action="store_true", help="also what takes long on the chosen server")
+    group.addoption(
+        "--server",
+        choices=("real", "embedded"),
+        help="the API server (embedded for tests/unit, tests/system and tests/tools; real with any other folder)",
+    )
+    group.addoption("--long", action="store_true", help="also the cases that CI leaves out")
     group.addoption("--no-skips", action="store_true", help="a test that would be skipped fails, as in CI")
     group.addoption("--contract", metavar="ID[,ID]", help="only tests of rules in docs/develop/specification.md")
-    group.addoption("--contract-report", metavar="FILE", help="write which tests prove which rule, as JSON")
-    group.addoption("--slowest-files", type=int, default=0, metavar="N", help="print the N files that took longest")
+    group.addoption("--cpu-budgets", action="store_true", help="print each folder's CPU time beside its budget")
     group.addoption("--order-seed", type=int, default=1, metavar="N", help="the order of files, and of their tests")
 
 
@@ -72,16 +79,17 @@ def pytest_configure(config: pytest.Config) -> None:
     """Register this repository's plugins."""
     gc.set_threshold(_COLLECT_AFTER)
     shipped_roles.enforce()
-    config.pluginmanager.register(Selection(), "selection")
-    config.pluginmanager.register(CollectOnce(config))
-    if count := config.getoption("--slowest-files"):
-        config.pluginmanager.register(SlowestFiles(count))
-    marks = ContractMarks(config.getoption("--contract"), config.getoption("--contract-report"))
-    config.pluginmanager.register(marks, "contract-marks")
+    config.pluginmanager.register(Tiers())
+    if on_embedded(config):
+        config.pluginmanager.register(EmbeddedSelection())
+    if config.getoption("--cpu-budgets"):
+        config.pluginmanager.register(CpuMeter())
+        config.pluginmanager.register(CpuTable())
+    config.pluginmanager.register(ContractMarks(config.getoption("--contract")))
     if config.getoption("--no-skips"):
         config.pluginmanager.register(no_skips)
     if not has_programs(config):
-        # A test that lacks its marker then fails on every machine, not only on those that have built nothing.
+        # A test in the wrong tier then fails on every machine, not only on those that have built nothing.
         os.environ[NO_PROGRAMS] = "1"
         os.environ.pop("KUBEBUILDER_ASSETS", None)
     # pytest-randomly would draw a new seed for every run.
@@ -103,18 +111,18 @@ def pytest_asyncio_loop_factories(item: pytest.Item) -> dict[str, type[VirtualTi
 @pytest.hookimpl(trylast=True, specname="pytest_asyncio_loop_factories")
 def pytest_patient_loop(item: pytest.Item) -> dict[str, type[PatientLoop]] | None:
     """Run the other async tests on a loop that a busy machine does not disturb, unless their folder chooses one."""
-    return {"asyncio": PatientLoop} if tolerates_load(item) else None
+    return {"asyncio": PatientLoop} if on_embedded(item.config) else None
 
 
 @pytest.hookimpl(tryfirst=True)
 def pytest_runtest_setup(item: pytest.Item) -> None:
-    """Stretch the limits of waits with the machine's load."""
-    harness.wait.slowdown = overload if tolerates_load(item) else lambda: 1.0
+    """Stretch the limits of waits with the machine's load. On the real server, a limit may tell behaviours apart."""
+    harness.wait.slowdown = overload if on_embedded(item.config) else lambda: 1.0
 
 
 def pytest_collection_finish(session: pytest.Session) -> None:
     """Builds the control plane before the first test, outside its time limit."""
-    needed = has_programs(session.config) and any(item.get_closest_marker("server") for item in session.items)
+    needed = not on_embedded(session.config) and any(map(takes_server, session.items))
     if session.config.option.collectonly or not needed:
         return
     try:
@@ -171,6 +179,21 @@ def manager(request: pytest.FixtureRequest, control_plane: ControlPlane) -> Iter
         if request.session.testsfailed:
             log_folder().mkdir(parents=True, exist_ok=True)
             shutil.copy(process.log, log_folder() / f"manager-{worker_name()}.log")
+
+
+@pytest.fixture(scope="session")
+def installed_plane(session_control_plane: Callable[..., ControlPlane]) -> ControlPlane:
+    """A control plane with the shipped roles and policies, on which no manager runs: keep to your namespace."""
+    plane = session_control_plane()
+    install(plane)
+    return plane
+
+
+@pytest.fixture(scope="session")
+def newest_kubernetes(request: pytest.FixtureRequest) -> None:
+    """Skip the test on a real server that is older than the release which the embedded one implements."""
+    if not (on_embedded(request.config) or on_newest_kubernetes()):
+        pytest.skip(f"set FIVESPOT_KUBERNETES_VERSION={NEWEST_KUBERNETES}")
 
 
 @pytest.fixture

@@ -23,11 +23,10 @@ jobs:
       fail-fast: false
       matrix:
         include:
-          - {stage: fast, programs: false}
+          - {stage: unit, programs: false}
           - {stage: lowest, programs: false}
-          - {stage: server, programs: true}
-          - {stage: e2e, programs: true}
-          - {stage: costly, programs: true}
+          - {stage: system, programs: true}
+          - {stage: real, programs: true}
     steps:
       - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
         with:
@@ -79,8 +78,8 @@ jobs:
           include-hidden-files: true
           if-no-files-found: ignore
 
-  fast:
-    name: Fast tests without root on Python ${{ matrix.python }}
+  unit:
+    name: Unit tests without root on Python ${{ matrix.python }}
     runs-on: ubuntu-24.04
     timeout-minutes: 40
     strategy:
@@ -114,7 +113,7 @@ jobs:
         with:
           python-version: "3.13"
       - run: python -m pip install ".[testing]" pytest-timeout
-      - run: python -m pytest --noconftest tests/laptop
+      - run: python -m pytest --noconftest tests/system/laptop
       - name: Play the demo's night
         if: runner.os == 'macOS'
         run: ./dev demo --scenario lab --headless --for 2m

@@ -55,7 +55,7 @@ jobs:
     # The simulations need no build, so they have a result even if that fails.
     if: ${{ !cancelled() }}
     runs-on: ubuntu-24.04
-    timeout-minutes: 120
+    timeout-minutes: 300
     strategy:
       fail-fast: false
       matrix:
@@ -84,7 +84,7 @@ jobs:
           - ui
           - starved
           - sets
-          - long
+          - tests
           - newest
           - deployed
           - docker

@@ -18,9 +18,36 @@ jobs:
     permissions:
       contents: read
 
+  tests:
+    name: ./dev prove tests
+    runs-on: ubuntu-24.04
+    timeout-minutes: 300
+    permissions:
+      contents: read
+    steps:
+      - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
+        with:
+          persist-credentials: false
+          fetch-depth: 0
+      - uses: actions/setup-python@5fda3b95a4ea91299a34e894583c3862153e4b97 # v7.0.0
+        with:
+          python-version: "3.13"
+      - uses: actions/setup-node@820762786026740c76f36085b0efc47a31fe5020 # v7.0.0
+        with:
+          node-version: 24
+      - uses: mamba-org/setup-micromamba@d7c9bd84e824b79d2af72a2d4196c7f4300d3476 # v3.0.0
+        with:
+          micromamba-binary-path: ${{ runner.temp }}/micromamba/micromamba
+          init-shell: none
+      - name: Run every test as root, which the test hosts need
+        run: |
+          sudo modprobe br_netfilter
+          sudo --set-home git config --global --add safe.directory "$PWD"
+          sudo --set-home env "PATH=$RUNNER_TEMP/micromamba:$PATH" ./dev prove tests --jobs 2
+
   push:
     name: Build and push
-    needs: ci
+    needs: [ci, tests]
     runs-on: ubuntu-24.04
     timeout-minutes: 45
     permissions:

@@ -14,6 +14,8 @@ from fivespot.cli.setup.demo import lab
 from fivespot.cli.setup.demo.sample import ZONE
 from support import eventually
 
+pytestmark = pytest.mark.long
+
 
 @pytest.fixture
 def address(tmp_path):
@@ -28,7 +30,6 @@ def address(tmp_path):
             process.terminate()
 
 
-@pytest.mark.long
 @pytest.mark.timeout(600)
 def test_the_page_of_the_demo_names_the_one_server_of_forty_that_is_not_back(address, visit):
     zone = ZoneInfo(ZONE)

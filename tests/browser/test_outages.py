@@ -40,6 +40,7 @@ def site(fleet):
     return fleet
 
 
+@pytest.mark.long
 def test_a_stale_page_says_so_in_a_scrolled_list_and_in_a_phones_panel(site, visit):
     site.start_ui()
     scrolled = visit(site.address(), viewport={"width": 1366, "height": 500})
@@ -77,6 +78,7 @@ def test_the_page_is_not_live_while_the_api_server_hangs(site, visit):
     expect(page.locator("#connection")).to_have_text("Live")
 
 
+@pytest.mark.long
 def test_a_second_tab_and_a_restart_lead_to_the_same_view_without_a_token_in_the_address(site, visit):
     def restart():
         site.stop_ui()
@@ -116,6 +118,7 @@ def fivespot_ui(kubeconfig):
             process.terminate()
 
 
+@pytest.mark.long
 def test_the_command_goes_by_the_clock_of_the_api_server(site, visit, tmp_path):
     with site.entered(HttpListener(site.system.cluster.server)) as front:
         config = {
@@ -133,7 +136,6 @@ def test_the_command_goes_by_the_clock_of_the_api_server(site, visit, tmp_path):
             expect(page.get_by_label("Needs attention")).to_contain_text("Nothing is late")
 
 
-@pytest.mark.server
 @pytest.mark.long
 @pytest.mark.timeout(400)
 def test_a_real_api_server_that_hangs_or_restarts_is_noticed_and_outlasted(module_control_plane, visit, tmp_path):

@@ -85,6 +85,7 @@ def test_an_owner_keeps_a_day_takes_a_server_back_and_undoes_it_on_a_phone(site,
     expect(one).to_contain_text("YoursIt will be lent again at 19:00 tomorrow.")
 
 
+@pytest.mark.long
 def test_without_actions_an_owner_reads_their_own_time_and_the_timeline_has_the_bookings(site, visit):
     booking = new_reclaim("ana", november(24, 12), start=november(26, 0), until=november(26, 3))
     cut = machine("default/cut", HOURS, "nights")
@@ -148,6 +149,7 @@ def test_a_server_that_did_not_answer_at_its_hand_back_is_not_the_owners_for_any
     expect(page.locator(".figure")).to_contain_text("2 of 5 back, 1 late, 1 not confirmed")
 
 
+@pytest.mark.long
 def test_a_return_that_is_at_risk_is_not_promised(site, visit):
     keep = {"spec": {"handback": {"onScheduleFailure": "Keep"}}}
     site.call(edit, site.client, SCHEDULED_MACHINES, "default/desk-1", keep)
@@ -160,6 +162,7 @@ def test_a_return_that_is_at_risk_is_not_promised(site, visit):
     expect(server(page, "desk-2").locator(".standing")).to_have_text("Lent until 07:00 tomorrow")
 
 
+@pytest.mark.long
 def test_a_held_server_that_is_back_is_lent_again_after_the_end_of_the_hold(site, visit):
     site.skip_to(november(25, 10))
     for name, until in (("desk-1", november(25, 21)), ("desk-2", november(26, 9)), ("desk-3", None)):
@@ -178,6 +181,7 @@ def reclaims_of_ana(site, name):
     return [each for each in read_reclaims(stored.head.annotations) if each.is_by("ana")]
 
 
+@pytest.mark.long
 @pytest.mark.parametrize(
     ("hours_in_berlin", "viewers_zone", "kept_until"),
     [
@@ -237,6 +241,7 @@ def test_the_contact_is_shown_as_text_also_to_a_login_with_a_prefix(site, visit)
     expect(page.locator(".server")).to_contain_text(["written as ben"])
 
 
+@pytest.mark.long
 @pytest.mark.parametrize(
     ("answer", "signed_out"),
     [

@@ -31,6 +31,7 @@ def lab(site, visit):
     return Lab(site, visit)
 
 
+@pytest.mark.long(in_ci=[0])
 @pytest.mark.parametrize("by", ["keyboard", "finger"])
 def test_two_presses_on_undo_end_one_booking_and_name_it(lab, by):
     days = [(november(day, 0), november(day + 1, 0)) for day in (26, 28)] + [(november(30, 0), november(30, 9))]
@@ -65,6 +66,7 @@ def second_click(target):
     target.page.mouse.up(click_count=2)
 
 
+@pytest.mark.long
 def test_a_double_tap_that_opens_a_dialog_chooses_nothing_in_it(lab):
     lab.add("hasty")
     page = lab.open(**SMALL_PHONE)
@@ -85,6 +87,7 @@ def test_a_double_tap_that_opens_a_dialog_chooses_nothing_in_it(lab):
     assert (None, november(25, 19)) in lab.stored("hasty")
 
 
+@pytest.mark.long
 def test_the_focus_stays_with_its_server_when_the_list_changes_and_after_a_dialog(lab):
     lab.add("focus-2")
     page = lab.open()
@@ -147,6 +150,7 @@ def test_an_undo_that_another_device_has_overtaken_is_judged_by_what_is_stored(l
     assert lab.stored("raced") == [(None, november(25, 4))]
 
 
+@pytest.mark.long
 def test_a_dialog_is_busy_until_a_slow_save_is_answered(lab):
     lab.add("slow")
     page = lab.open()
@@ -165,6 +169,7 @@ def test_a_dialog_is_busy_until_a_slow_save_is_answered(lab):
     assert (len(held), lab.stored("slow")) == (1, [(november(26, 0), november(27, 7))])
 
 
+@pytest.mark.long
 def test_a_server_is_taken_back_for_some_hours_and_not_only_until_an_opening_in_minutes(lab):
     spans = [("19:00", "00:20"), ("00:30", "02:00")]
     hours = {"timezone": "UTC", "windows": [{"days": ["mon-sun"], "start": at, "end": end} for at, end in spans]}
@@ -195,6 +200,7 @@ async def now_of(site):
     return site.client.clock.now()
 
 
+@pytest.mark.long
 def test_a_server_whose_cluster_does_not_exist_is_not_called_lent(lab):
     lab.add("homeless", clusterName="nowhere")
     card = server(lab.open(), "homeless")
@@ -204,6 +210,7 @@ def test_a_server_whose_cluster_does_not_exist_is_not_called_lent(lab):
     expect(card.page.get_by_label("Coming next")).to_contain_text("No change is scheduled")
 
 
+@pytest.mark.long
 def test_refusals_are_sentences_and_days_in_a_row_are_one_booking_on_a_small_phone(lab):
     lab.add("small")
     page = lab.open(**SMALL_PHONE)
@@ -230,6 +237,7 @@ def test_refusals_are_sentences_and_days_in_a_row_are_one_booking_on_a_small_pho
     assert violations(page) == []
 
 
+@pytest.mark.long
 def test_a_scrolled_dialog_shows_that_the_page_is_stale_and_the_whole_refusal(lab):
     lab.add("scrolled")
     page = lab.open(**SMALL_PHONE)

@@ -28,6 +28,7 @@ def confirm(page, button):
     expect(page.get_by_role("dialog")).to_be_hidden()
 
 
+@pytest.mark.long
 def test_an_open_dialog_follows_the_schedule_and_the_clock(lab):
     lab.add("desk")
     page = lab.open()
@@ -65,6 +66,7 @@ def test_a_dialog_that_has_slept_shows_its_new_time_before_it_stores_it(lab):
     assert ("Yours until 01:" in result, is_waiting) == (True, True)
 
 
+@pytest.mark.long
 def test_a_dialog_says_that_its_booking_is_gone_and_repeats_a_change_whose_answer_was_lost(lab):
     booking = lab.booking(november(26, 0), november(27, 0))
     lab.add("desk", booking)
@@ -120,6 +122,7 @@ def test_any_day_of_a_booking_can_be_given_up_and_today_only_with_consent(lab):
         assert lab.stored(name) == parts
 
 
+@pytest.mark.long
 def test_a_long_reason_is_refused_and_a_refusal_keeps_the_name_of_its_server(lab):
     lab.add("gone")
     page = lab.open()
@@ -139,6 +142,7 @@ def test_a_long_reason_is_refused_and_a_refusal_keeps_the_name_of_its_server(lab
     expect(dialog.get_by_role("alert")).to_contain_text(" gone ")
 
 
+@pytest.mark.long
 def test_a_server_that_is_taken_back_while_it_joins_is_on_its_way_back_and_a_held_one_cannot_be_taken(lab):
     slow = {"spec": {"createAfterSeconds": 600, "deleteAfterSeconds": 600}}
     lab.add("joining", enabled=False)
@@ -161,6 +165,7 @@ def test_a_server_that_is_taken_back_while_it_joins_is_on_its_way_back_and_a_hel
     expect(server(page, "joining")).to_contain_text("YoursIt will be lent again at 19:00 tomorrow.")
 
 
+@pytest.mark.long
 def test_a_take_back_overrules_a_hold_and_says_that_it_waits_for_a_paused_cluster(lab):
     lab.add("desk")
     lab.site.skip_to(november(24, 22, 2))

@@ -17,7 +17,7 @@ from harness import ManagerProcess, install
 from support import eventually, make_namespace
 from support.machines import MACHINE, machine, schedule
 
-pytestmark = [pytest.mark.server, pytest.mark.contract("B13.7"), pytest.mark.timeout(400)]
+pytestmark = [pytest.mark.contract("B13.7"), pytest.mark.timeout(400)]
 
 UI = ("--ui", "--ui-port=0", "--ui-actions")
 POST = """async ([token, body]) => {
@@ -131,6 +131,7 @@ def test_an_owner_books_thursday_and_takes_a_server_back_in_their_own_name(lab, 
     eventually(lambda: writers() == [lab.user("ana")] * 3)
 
 
+@pytest.mark.long
 def test_presses_that_are_doubled_slow_or_raced_from_a_second_tab_store_one_booking(lab, visit):
     signed_in = {"ignore_https_errors": True, "extra_http_headers": {"Authorization": f"Bearer {lab.token('ben')}"}}
     slow, quick = (visit(lab.address, timezone_id="UTC", **signed_in) for _ in range(2))
@@ -152,6 +153,7 @@ def test_presses_that_are_doubled_slow_or_raced_from_a_second_tab_store_one_book
     expect(quick.locator("#owner-said")).to_contain_text("is undone")
 
 
+@pytest.mark.long
 def test_a_group_owns_a_server(lab, visit):
     page = visit(lab.address, ignore_https_errors=True)
     assert lab.post(page, "ben", name="ours", add=[{"start": 2**32}]) == [204, ""]

@@ -61,6 +61,7 @@ def test_a_machine_comes_up_live_and_the_page_outlasts_a_restart(visit: Visit) -
         expect(page.get_by_role("dialog")).to_contain_text("is lent until its drain begins")
 
 
+@pytest.mark.long
 def test_a_hold_and_an_override_that_are_over_stay_in_the_history(visit: Visit) -> None:
     override = {"name": "build", "active": True, "until": rfc3339(NOW + timedelta(hours=1))}
     hold = {names.ANNOTATION_PAUSED: json.dumps({"until": rfc3339(NOW + timedelta(hours=2))})}
@@ -79,6 +80,7 @@ def test_a_hold_and_an_override_that_are_over_stay_in_the_history(visit: Visit) 
             expect(page.get_by_role("dialog")).to_contain_text(state)
 
 
+@pytest.mark.long
 def test_a_missing_verdict_is_not_counted_as_a_hold(visit: Visit) -> None:
     kept = machine("default/kept", MANUAL, "switch")
     hold = {"until": "2026-11-28T02:20:00Z", "reason": "down since 2025-02-03T04:05:06Z"}
@@ -118,6 +120,7 @@ def test_hostile_texts_stay_text(visit: Visit) -> None:
             page.evaluate("document.body.innerHTML = '<b>'")
 
 
+@pytest.mark.long
 def test_problems_are_told_whole_and_in_the_zone_of_the_viewer(visit: Visit) -> None:
     hold = '{"by":"ops","until":"2026-11-28T02:20:00Z","reason":"waiting for a replacement of the second disk"}'
     frozen = {"type": "Ready", "status": "True", "reason": "Frozen", "message": "frozen"}
@@ -149,6 +152,7 @@ def test_problems_are_told_whole_and_in_the_zone_of_the_viewer(visit: Visit) -> 
         assert "2026-11-28T" not in page.get_by_role("dialog").inner_text()
 
 
+@pytest.mark.long
 def test_deadlines_short_windows_and_reclaims_are_drawn_ahead(visit: Visit) -> None:
     hours = weekdays("UTC", "15:00", "18:00")
     hours["windows"].append({"days": ["wed"], "start": "20:00", "end": "20:20"})
@@ -205,6 +209,7 @@ def test_the_timeline_shows_every_state_at_its_time(bank: Site, visit: Visit) ->
         expect_at(page, name, instant, text)
 
 
+@pytest.mark.long
 def test_long_pauses_and_slow_drains_are_late_and_silent_schedules_overdue(visit: Visit) -> None:
     announced = {"active": True, "nextTransitionTime": "2026-11-25T16:30:00Z"}
     with open_site(NOW) as site:
@@ -237,6 +242,7 @@ def test_long_pauses_and_slow_drains_are_late_and_silent_schedules_overdue(visit
         expect_at(page, "paused", november(25, 16, 40), "Late: HeldPastClose")
 
 
+@pytest.mark.long
 def test_machines_are_out_of_date_when_the_controller_stops(visit: Visit) -> None:
     with open_site(NOW, controllers=False) as site:
         site.call(site.system.add_cluster, "default")
@@ -256,6 +262,7 @@ def test_machines_are_out_of_date_when_the_controller_stops(visit: Visit) -> Non
         expect(summary).to_contain_text("schedule tide changed at")
 
 
+@pytest.mark.long
 def test_nothing_is_promised_after_the_end_of_a_calendar(visit: Visit) -> None:
     horizon = horizon_of("XNYS")
     with open_site(horizon - timedelta(days=20)) as site:
@@ -273,6 +280,7 @@ def test_nothing_is_promised_after_the_end_of_a_calendar(visit: Visit) -> None:
         screenshot(page, "month")
 
 
+@pytest.mark.long
 def test_filters_and_the_zone_are_in_the_address(bank: Site, visit: Visit) -> None:
     page = visit(bank.address("view=fleet"))
     machines = page.locator(".row.machine .name")
@@ -292,6 +300,7 @@ def test_filters_and_the_zone_are_in_the_address(bank: Site, visit: Visit) -> No
     expect(by_phase.locator(".row.machine .name")).to_have_text(["var-1", "var-2"])
 
 
+@pytest.mark.long
 def test_days_keep_their_length_when_the_clock_changes(bank: Site, visit: Visit) -> None:
     script = """async ([name, date]) => {
         const start = Date.parse(date) / 1000;
@@ -322,6 +331,7 @@ def test_the_keyboard_leads_to_the_remedy_and_back(bank: Site, visit: Visit) -> 
     assert "machine=" not in page.url
 
 
+@pytest.mark.long(in_ci=[0])
 @pytest.mark.parametrize(("screen", "options"), [("desktop", {}), ("dark", {"color_scheme": "dark"}), ("phone", PHONE)])
 def test_axe_finds_no_violation_in_any_view(bank: Site, visit: Visit, screen: str, options: dict[str, Any]) -> None:
     all_rows = {"viewport": {"width": 1440, "height": 980}}

@@ -70,6 +70,7 @@ def test_the_filter_shows_what_it_finds_and_leads_to_it(site, visit):
     expect(page.locator(".panel-head")).to_contain_text("lab-18Server 192.0.2.18 · Owner owner-18@example.com")
 
 
+@pytest.mark.long
 def test_a_panel_has_the_next_lending_of_its_row_and_no_other(site, visit):
     cancel = {"name": "off", "active": False, "from": "2026-11-25T18:00:00Z", "until": "2026-11-26T12:00:00Z"}
     site.call(edit, site.client, HOURS, "default/cancelled", {"spec": {"overrides": [cancel]}})
@@ -89,6 +90,7 @@ def test_a_panel_has_the_next_lending_of_its_row_and_no_other(site, visit):
     expect(page.locator("#panel .callout")).to_contain_text("the next change is at Thu 19:00")
 
 
+@pytest.mark.long
 def test_a_panel_lists_the_next_lending_by_each_machine_of_a_server_once(site, visit):
     page = visit(site.address("machine=default/by-day"))
     expect(coming(page).filter(has_text="by-night")).to_contain_text(["19:00"])
@@ -97,6 +99,7 @@ def test_a_panel_lists_the_next_lending_by_each_machine_of_a_server_once(site, v
     expect(coming(page).filter(has_text="19:00")).to_have_count(1)
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("view", ["timeline", "fleet"])
 def test_enter_opens_the_exact_match_although_a_problem_sorts_first(site, visit, view):
     page = visit(site.address(f"view={view}"))
@@ -110,6 +113,7 @@ def test_enter_opens_the_exact_match_although_a_problem_sorts_first(site, visit,
         expect(page.get_by_role("dialog")).to_be_hidden()
 
 
+@pytest.mark.long
 def test_enter_opens_the_exact_match_in_a_set_that_is_closed(site, visit):
     page = visit(site.address("q=lab-1&closed=default/lab"))
     expect(row(page, "lab")).to_be_visible()
@@ -117,6 +121,7 @@ def test_enter_opens_the_exact_match_in_a_set_that_is_closed(site, visit):
     expect(page.locator("#panel-title")).to_have_text("lab-1")
 
 
+@pytest.mark.long
 def test_a_phone_shows_the_problems_of_the_fleet_the_viewer_and_a_zone_that_is_not_known(site, visit):
     page = visit(site.address("view=fleet&zone=Berlin"), **PHONE)
     expect(page.locator("#notices")).to_contain_text("Berlin")
@@ -127,6 +132,7 @@ def test_a_phone_shows_the_problems_of_the_fleet_the_viewer_and_a_zone_that_is_n
     assert violations(page) == []
 
 
+@pytest.mark.long
 @pytest.mark.parametrize(
     ("missing", "shown"),
     [("Map.groupBy, AbortSignal.any", "Needs attention"), ("Array.prototype.toSorted", "too old")],
@@ -139,6 +145,7 @@ def test_an_older_browser_shows_the_page_or_says_that_it_cannot(site, visit, mis
     expect(page.get_by_text(shown)).to_be_visible()
 
 
+@pytest.mark.long
 def test_a_server_with_two_machines_counts_once_and_is_lent_until_the_other_returns_it(site, visit):
     page = visit(site.address("q=by-"))
     expect(row(page, "by-night")).to_contain_text("Lent by another until 17:00")
@@ -147,6 +154,7 @@ def test_a_server_with_two_machines_counts_once_and_is_lent_until_the_other_retu
     expect(page.get_by_label("Now", exact=True).locator(".chip")).to_have_text(["Lent 1"])
 
 
+@pytest.mark.long
 def test_long_names_wide_tables_and_long_events_can_be_read(site, visit):
     uid = site.call(site.client.get, SCHEDULED_MACHINES, Key("default", "lab-1")).head.uid
     note = f"{'it waits, ' * 50}for: * the drain * the last words"

@@ -22,7 +22,7 @@ from support import eventually
 from support.measurements import resident_bytes, total
 from support.ui_fleet import HOURS, NOW, Json, body, machine, weekdays
 
-pytestmark = [pytest.mark.long, pytest.mark.timeout(1800)]
+pytestmark = [pytest.mark.long, pytest.mark.alone, pytest.mark.timeout(1800)]
 
 SCHEDULES, EACH = 50, 100
 FRAMES = 100

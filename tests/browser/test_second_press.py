@@ -188,6 +188,7 @@ def sweep(owner, timings):
                 raise
 
 
+@pytest.mark.long(in_ci=[0])
 @pytest.mark.timeout(600)
 @pytest.mark.parametrize("device", DEVICES)
 def test_a_second_press_changes_nothing(site, visit, device):
@@ -202,6 +203,7 @@ def test_a_second_press_changes_nothing_at_any_gap(site, visit, device):
     sweep(Owner(site, visit, device), [(gap, is_answer_slow) for gap in gaps for is_answer_slow in (False, True)])
 
 
+@pytest.mark.long
 def test_a_held_or_hammered_enter_opens_a_dialog_that_waits_and_then_confirms_the_selected_choice(site, visit):
     owner = Owner(site, visit, "Enter")
     hand, keyboard = owner.hand, owner.page.keyboard
@@ -223,6 +225,7 @@ def test_a_held_or_hammered_enter_opens_a_dialog_that_waits_and_then_confirms_th
     assert owner.lab.stored(owner.name) == [(None, november(25, 19))]
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("lag", [3_600_000, -3_600_000])
 def test_presses_count_as_usual_if_the_clock_of_events_has_parted_from_that_of_the_page(site, visit, lag):
     owner = Owner(site, visit, "Enter")
@@ -236,6 +239,7 @@ def test_presses_count_as_usual_if_the_clock_of_events_has_parted_from_that_of_t
     assert owner.lab.stored(owner.name) == [(None, november(25, 19))]
 
 
+@pytest.mark.long
 def test_no_button_moves_with_a_confirmation_and_one_that_another_device_moves_takes_no_press(site, visit):
     owner = Owner(site, visit, "touch")
     said, undo = owner.page.locator("#owner-said"), owner.card.get_by_role("button", name="Undo")

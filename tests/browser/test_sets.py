@@ -2,6 +2,7 @@
 
 from datetime import timedelta
 
+import pytest
 from playwright.sync_api import expect
 
 from browser.pages import expect_at, row, violations
@@ -36,6 +37,7 @@ def test_a_set_is_one_row_that_opens_with_its_problems_first(visit):
         expect(machines).to_have_text(["lab-2"])
 
 
+@pytest.mark.long
 def test_the_row_of_a_set_shows_a_booking_only_if_most_of_its_hosts_have_it(visit):
     booking = new_reclaim("ana", NOW, start=NOW + timedelta(hours=4), until=NOW + timedelta(hours=8))
     with open_site(NOW) as site:

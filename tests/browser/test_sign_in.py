@@ -17,7 +17,7 @@ from release.programs import OAUTH2_PROXY, ReleaseError
 from support import eventually, make_namespace
 from support.machines import MACHINE, machine, schedule
 
-pytestmark = [pytest.mark.server, pytest.mark.contract("B13.7"), pytest.mark.timeout(400)]
+pytestmark = [pytest.mark.long, pytest.mark.contract("B13.7"), pytest.mark.timeout(400)]
 
 OWNER = "optics@example.com"
 IN_OTHER_CASE = "Optics@example.com"

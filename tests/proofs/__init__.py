@@ -1,1 +1,1 @@
-"""Checks that take longer than ``./dev test`` may, and their reports (``./dev prove``)."""
+"""Checks that take too long for CI, and their reports (``./dev prove``)."""

@@ -48,7 +48,7 @@ def controller_runtime(budget: Budget) -> Result:
 
 
 def _build(folder: Path) -> Any:
-    """Compile the suites with the module versions of the Go client in ``tests/apiserver``; describe the module."""
+    """Compile the suites with the module versions of the Go client in the tests; describe the module."""
     go = str(find_go(MINIMUM_GO, say_to_stderr))
     for name in ("go.mod", "go.sum"):
         shutil.copy(CONTROLLER_RUNTIME / name, folder)

@@ -8,9 +8,9 @@ from concurrent.futures import ThreadPoolExecutor
 from itertools import product
 from typing import NamedTuple
 
-from e2e.nights import cases, health_check
-from e2e.nights.night import Case, Outcome, play_night
-from e2e.nights.outage import Down
+from hosts.nights import cases, health_check
+from hosts.nights.night import Case, Outcome, play_night
+from hosts.nights.outage import Down
 from testhosts import Distribution, unavailable
 
 from .proof import REPORTS, Budget, Result

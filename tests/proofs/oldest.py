@@ -19,28 +19,28 @@ _HELM = "3.19.0"
 # These tests play Cluster API themselves, at v1beta2. So they need the definitions of the default release.
 _SERVER_TESTS = (
     # These ask the running programs for their releases, so the proof cannot pass on newer ones.
-    "server/test_control_plane.py::test_kubectl_and_the_server_report_the_release_that_was_asked_for",
-    "server/test_chart.py::test_helm_reports_the_release_that_was_asked_for",
+    "test_control_plane.py::test_kubectl_and_the_server_report_the_release_that_was_asked_for",
+    "test_chart.py::test_helm_reports_the_release_that_was_asked_for",
     # Schemas and their CEL rules. test_ratcheting.py is left out for a known limit: Kubernetes 1.31 refuses to write
     # the status of an object whose stored spec breaks a CEL rule.
-    "server/test_admission.py",
-    "server/test_set_admission.py",
-    "server/test_stored_objects.py",
+    "test_admission.py",
+    "test_set_admission.py",
+    "test_stored_objects.py",
     # Admission policies and RBAC.
-    "server/test_agent_policy.py",
-    "server/test_capacity_policies.py",
-    "server/test_controller_policy.py",
-    "server/test_owner_role.py",
-    "server/test_policy.py",
-    "server/test_rights.py",
-    "server/test_workload_access.py",
+    "test_agent_policy.py",
+    "test_capacity_policies.py",
+    "test_controller_policy.py",
+    "test_owner_role.py",
+    "test_policy.py",
+    "test_rights.py",
+    "test_workload_access.py",
     # Installs and upgrades.
-    "server/test_chart.py",
-    "server/test_chart_releases.py",
-    "server/test_manifests.py",
+    "test_chart.py",
+    "test_chart_releases.py",
+    "test_manifests.py",
     # Lists and watches.
-    "server/test_cache.py",
-    "server/test_client.py",
+    "test_cache.py",
+    "test_client.py",
 )
 _CLUSTER_API_TESTS = (
     "e2e/test_environment.py::test_cluster_api_reports_the_release_that_was_asked_for",
@@ -71,9 +71,9 @@ def oldest(budget: Budget) -> Result:
 
 
 def _run(tests: Sequence[str], *, cluster_api: str, jobs: int) -> Result:
-    paths = [f"tests/{test}" for test in tests]
+    paths = [f"tests/real/{test}" for test in tests]
     return run_pytest(
-        [*paths, "-q", "--server=real", "--long", "-n", str(jobs), "--dist=loadfile"],
+        [*paths, "-q", "--long", "-n", str(jobs), "--dist=loadfile"],
         FIVESPOT_KUBERNETES_VERSION=_KUBERNETES,
         FIVESPOT_CLUSTER_API_VERSION=cluster_api,
         FIVESPOT_HELM_VERSION=_HELM,

@@ -14,13 +14,12 @@ from .guest.proof import guest
 from .hosts import hosts
 from .install import CONTAINERFILE, DEPLOYED, IMAGE, INSTALL, PACKAGE, UPGRADE
 from .load_balancer import load_balancer
-from .newest import NEWEST
 from .oldest import OLDEST
 from .owners.proof import owners
 from .proof import Proof
 from .simulations import answers, handback, life, mutants, simulation, truth
 from .soak.proof import soak
-from .suites import embedded, long_tests, ui
+from .suites import all_tests, embedded, newest, ui
 
 __all__ = ["PROOFS"]
 
@@ -116,8 +115,7 @@ PROOFS = (
     ),
     Proof(
         "embedded",
-        "With Cluster API's own definitions, the embedded API server passes exactly the server tests that are not "
-        "listed as needing the real one.",
+        "The embedded API server passes exactly those tests of the real one that are not listed as needing it.",
         embedded,
     ),
     Proof(
@@ -142,13 +140,8 @@ PROOFS = (
     Proof(
         "sets", "With ten times the hosts, a set takes at most twelve times the time and the memory.", benchmark("sets")
     ),
-    Proof(
-        "long",
-        "The tests that take too long for every change pass: those on the real API server, and further seeds and "
-        "mutants of the simulations.",
-        long_tests,
-    ),
-    NEWEST,
+    Proof("tests", "Every test passes, including the cases and the repeats that CI leaves out.", all_tests),
+    Proof("newest", "The guide works on hosts with containerd 2.", newest),
     DEPLOYED,
     Proof(
         "docker",

@@ -16,14 +16,14 @@ from typing import TypeVar
 import pytest
 from structlog.testing import capture_logs
 
-from simulation.answers import Case, cases, play
-from simulation.handback_day import HandbackDay
-from simulation.life_day import LifeDay
-from simulation.life_host_day import HostDay
-from simulation.mutants import MUTANTS
-from simulation.random_day import RandomDay
-from simulation.runner import MAX_CPU_SECONDS, TooLongError, cpu_limit, run_day, start_worker
-from simulation.truth_day import TruthDay
+from system.simulation.answers import Case, cases, play
+from system.simulation.handback_day import HandbackDay
+from system.simulation.life_day import LifeDay
+from system.simulation.life_host_day import HostDay
+from system.simulation.mutants import MUTANTS
+from system.simulation.random_day import RandomDay
+from system.simulation.runner import MAX_CPU_SECONDS, TooLongError, cpu_limit, run_day, start_worker
+from system.simulation.truth_day import TruthDay
 
 from .case_log import CaseLog
 from .proof import REPORTS, Budget, Result, current_commit

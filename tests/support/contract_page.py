@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-import json
+import ast
 import re
 import sys
 from collections.abc import Iterator, Mapping, Sequence
@@ -43,9 +43,35 @@ def contract_problems(rows: Mapping[str, Row], tests: Mapping[str, Sequence[str]
         if row.planned and tests.get(row.id):
             yield f"{row.id} is marked *planned* on the page and has tests: take the mark off"
         if not row.planned and not tests.get(row.id):
-            yield f'{row.id} has no test: mark one with @pytest.mark.contract("{row.id}"), or the row as *planned*'
+            yield f'{row.id} has no test in CI: mark one with @pytest.mark.contract("{row.id}"), or the row *planned*'
     for unknown in sorted(tests.keys() - rows.keys()):
         yield f"{unknown} is not on the page; it is named by {', '.join(tests[unknown])}"
+
+
+def rules_proven_in_ci(source: str) -> set[str]:
+    """Return the rules of a test module's tests, without those of tests that are long as a whole.
+
+    It reads the source, because to collect the tests of all tiers would take a minute.
+    """
+    module = ast.parse(source)
+    assignments = (node for node in module.body if isinstance(node, ast.Assign))
+    marks = next((node.value for node in assignments if ast.unparse(node.targets[0]) == "pytestmark"), ast.List([]))
+    return set(_rules_below(module, getattr(marks, "elts", [marks])))
+
+
+def _rules_below(node: ast.Module | ast.ClassDef, marks: list[ast.expr]) -> Iterator[str]:
+    for child in node.body:
+        own = [*marks, *getattr(child, "decorator_list", ())]
+        if isinstance(child, ast.ClassDef):
+            yield from _rules_below(child, own)
+        elif getattr(child, "name", "").startswith("test_") and "long" not in map(_marker, own):
+            for mark in own:
+                if isinstance(mark, ast.Call) and _marker(mark.func) == "contract":
+                    yield from map(ast.literal_eval, mark.args)
+
+
+def _marker(node: ast.expr) -> str | None:
+    return node.attr if isinstance(node, ast.Attribute) else None
 
 
 def planned_summary(rows: Mapping[str, Row]) -> str:
@@ -57,31 +83,22 @@ def planned_summary(rows: Mapping[str, Row]) -> str:
 
 
 class ContractMarks:
-    """Pytest plugin for ``@pytest.mark.contract``: refuse unknown ids, choose tests by id, report which test has which.
+    """Pytest plugin for ``@pytest.mark.contract``: refuses unknown ids, and keeps the tests of ``--contract B1.6``."""
 
-    ``--contract B1.6,B7.1`` keeps the tests of these rules; ``--contract-report FILE`` writes all of them as JSON.
-
-    :ivar tests: the collected tests of each rule, before any is deselected.
-    """
-
-    def __init__(self, chosen: str | None, report: str | None) -> None:
+    def __init__(self, chosen: str | None) -> None:
         self._rows = contract_rows()
         self._chosen = frozenset(filter(None, (chosen or "").upper().split(",")))
-        self._report = report
-        self.tests: dict[str, list[str]] = {}
         if unknown := self._chosen - self._rows.keys():
             raise pytest.UsageError(f"docs/develop/specification.md has no rule {', '.join(sorted(unknown))}")
 
     def pytest_collection_modifyitems(self, config: pytest.Config, items: list[pytest.Item]) -> None:
-        tests = self.tests
+        tests: dict[str, list[str]] = {}
         for item in items:
             for row in contract_ids(item):
                 tests.setdefault(row, []).append(item.nodeid)
         if unknown := tests.keys() - self._rows.keys():
             named = ", ".join(f"{row} ({tests[row][0]})" for row in sorted(unknown))
             raise pytest.UsageError(f"tests name rules that docs/develop/specification.md does not have: {named}")
-        if self._report:
-            Path(self._report).write_text(json.dumps(tests))
         if self._chosen:
             kept = [item for item in items if self._chosen & contract_ids(item)]
             config.hook.pytest_deselected(items=[item for item in items if item not in kept])

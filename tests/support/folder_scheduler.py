@@ -11,19 +11,22 @@ __all__ = ["FolderScheduling"]
 
 _GROUPS: Final = {
     # Test hosts keep deadlines in real time, so at most two workers run them.
-    "tests/e2e/test_real_network.py": "hosts on a LAN",
-    "tests/e2e/test_real_guide.py": "hosts on a LAN",
-    "tests/e2e/test_real_*": "other hosts",
-    "tests/e2e/test_sandbox.py": "other hosts",
+    "tests/hosts/test_network.py": "hosts on a LAN",
+    "tests/hosts/test_guide.py": "hosts on a LAN",
+    "tests/hosts/*": "other hosts",
     # These use only control planes of their own.
-    "tests/e2e/test_operations_page.py": None,
-    "tests/e2e/test_outages.py": None,
-    "tests/e2e/test_simulated_core.py": None,
-    "tests/e2e/test_takeover.py": None,
-    "tests/e2e/test_v1alpha1_migration.py": None,
+    "tests/real/e2e/test_operations_page.py": None,
+    "tests/real/e2e/test_outages.py": None,
+    "tests/real/e2e/test_simulated_core.py": None,
+    "tests/real/e2e/test_takeover.py": None,
+    "tests/real/e2e/test_v1alpha1_migration.py": None,
     # These share a control plane, which every worker that runs one of their files would start.
-    "tests/e2e/*": "Cluster API",
-    "tests/server/faults/*": "faults",
+    "tests/real/e2e/*": "Cluster API",
+    "tests/real/faults/*": "faults",
+    "tests/real/contract/*": "contract",
+    "tests/real/test_controller_policy.py": "installed plane",
+    "tests/real/test_owner_role.py": "installed plane",
+    "tests/real/test_set_admission.py": "installed plane",
 }
 """One worker runs all files of a group. The first pattern that matches decides, and None leaves a file by itself."""
 

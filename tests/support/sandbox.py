@@ -1,4 +1,4 @@
-"""``./dev sandbox``: the environment of tests/e2e with one machine up, for a person to try things on."""
+"""``./dev sandbox``: the environment of tests/real/e2e with one machine up, for a person to try things on."""
 
 from __future__ import annotations
 

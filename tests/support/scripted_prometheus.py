@@ -1,4 +1,4 @@
-"""A stand-in for Prometheus in virtual time. tests/server/test_prometheusschedule.py has the real one."""
+"""A stand-in for Prometheus in virtual time. tests/real/test_prometheusschedule.py has the real one."""
 
 from __future__ import annotations
 

@@ -7,8 +7,8 @@ with another name. A process on the served control plane has the roles of :func:
 The exceptions that add a right are under "Exceptions" below. These are not restricted at all:
 
 - Connections to workload clusters, whose rights come with the tenant's kubeconfig.
-- The agent's watcher, which is no manager. ``tests/server/test_agent_policy.py`` tests its role.
-- Programs with a cluster of their own in another process, such as the demo, the benchmarks and ``tests/laptop``.
+- The agent's watcher, which is no manager. ``tests/real/test_agent_policy.py`` tests its role.
+- Programs with a cluster of their own in another process, such as the demo and the benchmarks.
 - Processes that a test gives the administrator's kubeconfig, or an account of its own.
 """
 

@@ -1,40 +1,44 @@
-"""Tests and the contract agree: every rule has a test with its id, or is marked as planned on the page."""
+"""Tests and the contract agree: every rule has a test in CI, or is marked as planned on the page."""
 
 from __future__ import annotations
 
 import ast
-import json
 import re
-import subprocess
-import sys
 from functools import cache
 from pathlib import Path
 
 import pytest
 
-from real_only import LONG, REAL_ONLY
-from support.contract_page import Row, contract_problems, contract_rows
+from real_only import REAL_ONLY
+from support.contract_page import Row, contract_problems, contract_rows, rules_proven_in_ci
 
 REPOSITORY = Path(__file__).resolve().parents[2]
 
 
-@pytest.fixture
-def tests_by_rule(pytestconfig: pytest.Config, tmp_path: Path) -> dict[str, list[str]]:
-    """The tests of each rule: from this run if it collected every test, else from a collection of their own."""
-    partial = any(pytestconfig.getoption(name) for name in ("ignore", "ignore_glob", "deselect", "lf", "markexpr"))
-    if pytestconfig.args == pytestconfig.getini("testpaths") and not partial:
-        return pytestconfig.pluginmanager.get_plugin("contract-marks").tests
-    report = tmp_path / "rows.json"
-    command = [sys.executable, "-m", "pytest", "tests", "--collect-only", "-qq"]
-    collected = subprocess.run(
-        [*command, f"--contract-report={report}"], cwd=REPOSITORY, capture_output=True, text=True, check=False
-    )
-    assert collected.returncode == 0, collected.stdout[-2000:] + collected.stderr[-2000:]
-    return json.loads(report.read_text())
+def test_every_rule_has_a_test_in_ci_or_is_planned() -> None:
+    files_by_rule: dict[str, list[str]] = {}
+    for tier in ("unit", "system", "real", "hosts", "browser"):
+        for file in (REPOSITORY / "tests" / tier).rglob("test_*.py"):
+            source = file.read_text()
+            for rule in rules_proven_in_ci(source) if "mark.contract" in source else ():
+                files_by_rule.setdefault(rule, []).append(file.name)
+    assert list(contract_problems(contract_rows(), files_by_rule)) == []
 
 
-def test_every_rule_has_a_test_or_is_planned(tests_by_rule: dict[str, list[str]]) -> None:
-    assert list(contract_problems(contract_rows(), tests_by_rule)) == []
+@pytest.mark.parametrize(
+    ("source", "rules"),
+    [
+        ("@pytest.mark.contract('A1', 'A2')\nasync def test_a(): ...", {"A1", "A2"}),
+        ("pytestmark = pytest.mark.contract('A1')\ndef test_a(): ...", {"A1"}),
+        ("@pytest.mark.contract('A1')\nclass TestA:\n def test_a(self): ...", {"A1"}),
+        ("@pytest.mark.long(in_ci=[0])\n@pytest.mark.contract('A1')\ndef test_a(): ...", {"A1"}),
+        ("@pytest.mark.long\n@pytest.mark.contract('A1')\ndef test_a(): ...", set()),
+        ("pytestmark = [pytest.mark.long, pytest.mark.contract('A1')]\ndef test_a(): ...", set()),
+        ("pytestmark = pytest.mark.contract('A1')\ndef helper(): ...", set()),
+    ],
+)
+def test_a_rule_counts_only_for_a_test_of_which_ci_runs_a_case(source: str, rules: set[str]) -> None:
+    assert rules_proven_in_ci(source) == rules
 
 
 def test_a_rule_without_a_test_a_planned_one_with_a_test_and_an_unknown_id_are_found() -> None:
@@ -65,7 +69,7 @@ def _tests_in(path: str) -> frozenset[str]:
 
 def test_every_test_with_a_reason_to_stay_on_the_real_server_exists() -> None:
     wrong = []
-    for entry, reason in [*REAL_ONLY.items(), *LONG.items()]:
+    for entry, reason in REAL_ONLY.items():
         path, _, test = entry.partition("::")
         exists = test in _tests_in(path) if test else (REPOSITORY / path).is_file()
         if not reason or not exists:
@@ -75,7 +79,8 @@ def test_every_test_with_a_reason_to_stay_on_the_real_server_exists() -> None:
 
 def test_servers_come_from_fixtures_which_know_both() -> None:
     """A test that starts a control plane itself would be left out on the server in memory without being listed."""
-    files = {path.name: path.read_text() for path in sorted((REPOSITORY / "tests" / "server").rglob("*.py"))}
+    folders = [REPOSITORY / "tests" / name for name in ("real", "real/contract", "real/faults", "system/contract")]
+    files = {path.name: path.read_text() for folder in folders for path in folder.glob("*.py")}
     # That one is about the class.
     del files["test_control_plane.py"]
     assert not [name for name, text in files.items() if re.search(r"\bControlPlane\(", text)]

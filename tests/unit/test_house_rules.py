@@ -79,14 +79,14 @@ def test_the_import_rule_finds(line: str) -> None:
     assert not imported_tests(line.replace("test_a", "latest_a"))
 
 
-def test_support_does_not_import_the_simulations_that_build_on_it() -> None:
+def test_support_does_not_import_the_system_tests_that_build_on_it() -> None:
     texts = {path: path.read_text() for path in sources(ROOT / "tests" / "support")}
     found = [
         f"{path.relative_to(ROOT)}: {name}"
         for path, text in texts.items()
-        if "simulation" in text
+        if "system." in text
         for name in imported_names(text)
-        if name.partition(".")[0] == "simulation"
+        if name.partition(".")[0] == "system"
     ]
     assert not found
 

@@ -44,7 +44,7 @@ def main() -> None:
         (folder / f"{name}.json").write_text("{\n" + ",\n".join(lines) + "\n}\n")
     for name in interface:
         (RECORDS / LAST_RELEASE / f"{name}.json").unlink(missing_ok=True)
-    print(f"wrote {folder}; now remove from accepted.yaml what tests/unit/test_releases.py names", file=sys.stderr)
+    print(f"wrote {folder}; now remove from accepted.yaml what tests/system/test_releases.py names", file=sys.stderr)
 
 
 def _documented_interface() -> dict[str, Json]:

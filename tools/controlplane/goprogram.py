@@ -12,7 +12,7 @@ from .build import MINIMUM_GO, Say, build_once, run_go, say_to_stderr
 from .gotool import find_go
 from .versions import cache_root
 
-CONTROLLER_RUNTIME = Path(__file__).resolve().parents[2] / "tests" / "apiserver" / "controllerruntime"
+CONTROLLER_RUNTIME = Path(__file__).resolve().parents[2] / "tests/system/apiserver/controllerruntime"
 """The source of the program on controller-runtime that runs against both API servers."""
 FLUX_SYNC = Path(__file__).resolve().with_name("fluxsync")
 """The source of the program that applies and judges objects with Flux's libraries."""

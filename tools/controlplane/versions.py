@@ -89,7 +89,7 @@ def cache_root() -> Path:
         RuntimeError: the test run uses no such programs.
     """
     if NO_PROGRAMS in os.environ:
-        raise RuntimeError("this test needs a built program: add @pytest.mark.programs, and run it with --programs")
+        raise RuntimeError("this test needs a built program: move it to tests/system or tests/real")
     base = os.environ.get("XDG_CACHE_HOME")
     # The specification says that a relative value is to be ignored.
     root = Path(base) if base and Path(base).is_absolute() else Path.home() / ".cache"

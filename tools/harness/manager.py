@@ -46,7 +46,7 @@ def install(plane: ControlPlane, *, definitions: bool = True) -> None:
         # Applying a CRD again changes nothing, and costs the server more than all other objects together.
         items = [body for body in _shipped_objects(plane.binaries.kubectl) if body not in plane.initial_crds]
         listed = json.dumps({"apiVersion": "v1", "kind": "List", "items": items})
-        # tests/server/test_manifests.py applies them strictly; validation makes the server build its OpenAPI documents.
+        # tests/real/test_manifests.py applies them strictly; validation makes the server build its OpenAPI documents.
         plane.kubectl("apply", "--server-side", "--validate=false", "-f", "-", stdin=listed)
         return
     for folder in ("manager/namespace.yaml", "rbac"):

@@ -1,6 +1,6 @@
 # Every metric of the manager, with the panels that draw it and the alerts that watch it.
 # `./dev monitoring` writes the dashboard, the PrometheusRule and the page of metrics from this table; table.py has its
-# schema. An alert also needs a section in docs/operate/runbooks.md and a case in tests/unit/monitoring/alerts.yaml.
+# schema. An alert also needs a section in docs/operate/runbooks.md and a case in tests/system/monitoring/alerts.yaml.
 #
 # In queries:
 #   $metric   the name of the row's metric

@@ -9,7 +9,7 @@ from __future__ import annotations
 import time
 from itertools import takewhile
 
-from e2e.nights.lending import STOP_AHEAD
+from hosts.nights.lending import STOP_AHEAD
 
 from .evening import Night
 from .lender import HOST, Lender

@@ -10,9 +10,9 @@ from itertools import pairwise
 
 import yaml
 
-from e2e.newcomer import block_with
-from e2e.nights.lending import HOUR
-from e2e.nights.night import Outcome
+from hosts.newcomer import block_with
+from hosts.nights.lending import HOUR
+from hosts.nights.night import Outcome
 from proofs.proof import REPORTS, Budget, Result
 from support.guide import WORKSTATIONS
 from support.transcript import DOCS

@@ -10,7 +10,7 @@ from pathlib import Path
 from urllib.parse import urlsplit
 
 from controlplane.build import say_to_stderr
-from e2e.office import BALANCER, Office, office
+from hosts.office import BALANCER, Office, office
 from proofs.proof import REPORTS, Budget, Result
 from testguest import Guest, prepare, unavailable
 from testhosts import IMAGE

@@ -6,7 +6,7 @@ import time
 from dataclasses import dataclass
 from datetime import UTC, datetime
 
-from e2e.nights.lending import HOUR, NOTICE, RESERVE, STOP_AHEAD
+from hosts.nights.lending import HOUR, NOTICE, RESERVE, STOP_AHEAD
 from testhosts import IMAGE
 
 from .lender import DRAIN, Lender

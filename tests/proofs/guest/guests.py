@@ -6,7 +6,7 @@ from collections.abc import Callable
 from pathlib import Path
 from urllib.parse import urlsplit
 
-from e2e.nights.night import Outcome
+from hosts.nights.night import Outcome
 from testguest import Guest, GuestImage
 
 from .evening import Night, close_soon

@@ -12,11 +12,11 @@ from string import Template
 import yaml
 
 from controlplane import select
-from e2e.newcomer import zone_with_office_hours
 from fivespot.api import names
 from fivespot.lending.status import Status
 from harness import FLEET_ACCOUNT, SYSTEM_NAMESPACE, ManagerProcess
 from harness.wait import eventually
+from hosts.newcomer import zone_with_office_hours
 from support.guide import HELLO, LAB
 from testhosts import IMAGE, NAMESPACE, HostCluster
 

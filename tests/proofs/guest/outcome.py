@@ -8,7 +8,7 @@ from contextlib import suppress
 from pathlib import Path
 
 from controlplane.build import say_to_stderr
-from e2e.nights.night import Outcome
+from hosts.nights.night import Outcome
 from testguest import GuestFailed
 
 from .server import Server

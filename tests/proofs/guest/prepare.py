@@ -9,8 +9,8 @@ import time
 from difflib import ndiff
 from pathlib import Path
 
-from e2e.nights.lending import HOUR
-from e2e.nights.night import Outcome
+from hosts.nights.lending import HOUR
+from hosts.nights.night import Outcome
 from proofs.proof import REPORTS, Budget, Result
 from release.programs import require, run
 from support import apt_repository

@@ -8,7 +8,7 @@ from concurrent.futures import ThreadPoolExecutor
 from functools import partial
 
 from controlplane.build import say_to_stderr
-from e2e.nights.night import Outcome
+from hosts.nights.night import Outcome
 from proofs.proof import REPORTS, Budget, Result
 from testguest import prepare, unavailable
 

@@ -6,10 +6,10 @@ import re
 from pathlib import Path
 from textwrap import dedent, indent
 
-from e2e.newcomer import NAMESPACE, Newcomer, block_with
-from e2e.office import Office, office_of
 from fivespot import __version__
 from harness import MANIFESTS, SYSTEM_NAMESPACE
+from hosts.newcomer import NAMESPACE, Newcomer, block_with
+from hosts.office import Office, office_of
 from support.guide import LAB
 from support.transcript import DOCS
 from testhosts import HostCluster

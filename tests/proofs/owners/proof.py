@@ -10,7 +10,7 @@ from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 from controlplane.build import say_to_stderr
-from e2e.nights.night import Outcome
+from hosts.nights.night import Outcome
 from proofs.guest import administrator
 from proofs.proof import Budget, Result
 from release.programs import require

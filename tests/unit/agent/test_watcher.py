@@ -176,7 +176,6 @@ def test_any_name_survives_the_config_map():
     assert AgentSettings.parse(settings.toml) == settings
 
 
-@pytest.mark.costly
 def test_the_command_loads_none_of_the_large_libraries():
     program = "import sys, fivespot.cli.setup.agent.command; print(*sys.modules)"
     loaded = subprocess.check_output([sys.executable, "-c", program], text=True).split()

@@ -375,13 +375,11 @@ def agreement(model: type[BaseModel]) -> Callable[[], None]:
     return holds
 
 
-@pytest.mark.costly
 @pytest.mark.parametrize("model", [ScheduledMachine, TimeBasedSpotSchedule], ids=lambda model: model.__name__)
 def test_model_and_schema_accept_the_same_objects(model: type[BaseModel]) -> None:
     agreement(model)()
 
 
-@pytest.mark.costly
 @UNHURRIED
 @given(around(structural_schema(ScheduledMachine)))
 def test_an_accepted_machine_survives_the_way_there_and_back(value: Any) -> None:

@@ -12,6 +12,8 @@ from hypothesis import HealthCheck, given, settings
 
 from fivespot.apiserver import ApiRequest, ApiServer
 
+pytestmark = pytest.mark.long
+
 MAPS = "/api/v1/namespaces/default/configmaps"
 DEFINITIONS = "/apis/apiextensions.k8s.io/v1/customresourcedefinitions"
 WIDGETS = "/apis/example.com/v1/namespaces/default/widgets"
@@ -156,7 +158,6 @@ async def play(sent: list[ApiRequest]) -> None:
                 assert answer.status == 200, (path, answer.body)
 
 
-@pytest.mark.costly
 @settings(max_examples=40, suppress_health_check=list(HealthCheck))
 @given(st.lists(requests(), min_size=1, max_size=12))
 def test_any_requests_are_answered_properly(sent: list[ApiRequest]) -> None:

@@ -1,4 +1,4 @@
-"""The embedded API server without a socket: time, history, middleware, limits. Semantics are in tests/apiserver."""
+"""The embedded API server without a socket: time, history, middleware, limits. tests/system/apiserver has more."""
 
 from __future__ import annotations
 

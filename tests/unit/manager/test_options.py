@@ -60,7 +60,6 @@ def test_the_version_of_cluster_api_may_come_with_its_group(text: str | None, ve
     assert flag_values.api_version(text) == version
 
 
-@pytest.mark.costly
 @given(st.from_regex(r"[a-z0-9/.-]+", fullmatch=True))
 def test_any_text_is_a_version_or_refused_with_its_variable(text: str) -> None:
     refusal, version = "", None

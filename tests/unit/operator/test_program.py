@@ -166,7 +166,6 @@ def test_installations_in_two_namespaces_keep_their_own_rights() -> None:
     assert second["ClusterRoleBinding"]["roleRef"]["name"] == second["ClusterRole"]["metadata"]["name"]
 
 
-@pytest.mark.costly
 def test_every_name_can_be_imported_and_pydantic_is_loaded_only_for_its_models() -> None:
     code = """
 import sys

@@ -134,7 +134,7 @@ async def test_an_override_of_a_disabled_member_gives_no_lead_time(schedules):
         assert await schedules.state(it) == (False, "True", "ConditionsNotMet")
 
 
-@pytest.mark.costly
+@pytest.mark.long(in_ci=[0])
 @pytest.mark.contract("C7")
 @pytest.mark.parametrize("removed", [False, True])
 async def test_the_value_that_an_override_leaves_without_a_verdict_is_reported(schedules, removed):

@@ -44,13 +44,12 @@ def loaded_by(code: str) -> str:
     return subprocess.run(command, capture_output=True, text=True, check=True).stdout.strip()
 
 
-@pytest.mark.costly
 def test_importing_the_runtime_loads_nothing_heavy_even_when_its_names_are_used() -> None:
     assert loaded_by("import fivespot.runtime") == ""
     assert loaded_by("from fivespot.runtime import *") == ""
 
 
-@pytest.mark.costly
+@pytest.mark.long
 def test_help_and_star_imports_of_every_package_work_without_any_extra() -> None:
     code = f"""
 import pydoc, sys
@@ -95,7 +94,6 @@ def _says_something(value: type | object) -> bool:
     return bool(words) and not words.startswith(f"{getattr(value, '__name__', '')}(")
 
 
-@pytest.mark.costly
 async def test_a_manager_is_put_together_from_a_kubeconfig_and_closes_its_connection(tmp_path: Path) -> None:
     file = tmp_path / "kubeconfig"
     file.write_text(KUBECONFIG)
@@ -130,7 +128,7 @@ async def test_stopping_ends_a_manager_that_never_reached_a_server(tmp_path: Pat
     assert ran.is_set()
 
 
-@pytest.mark.costly
+@pytest.mark.long
 def test_a_missing_kubeconfig_ends_the_program_with_one_line(tmp_path: Path) -> None:
     code = f"""
 from fivespot.runtime import run

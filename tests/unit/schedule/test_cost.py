@@ -44,7 +44,7 @@ NIGHTS: Final = {"daysOfWeek": EVERY_DAY, "open": "08:00", "close": "07:59"}
 DAYS: Final = {"daysOfWeek": EVERY_DAY, "open": "07:00", "close": "15:00"}
 
 
-@pytest.mark.costly
+@pytest.mark.long(in_ci=[0])
 @pytest.mark.parametrize(
     "spec",
     [
@@ -106,7 +106,7 @@ def test_the_largest_market_costs_a_bounded_amount_of_work() -> None:
     assert timeline._search.work < LIMIT
 
 
-@pytest.mark.costly
+@pytest.mark.long
 def test_asking_about_many_instants_costs_no_more_than_asking_about_one() -> None:
     spec = {"timezone": "Europe/Berlin", **ALWAYS, "exceptions": exceptions(9)}
     once, often = Timeline(read_schedule(spec)), Timeline(read_schedule(spec))
@@ -118,7 +118,7 @@ def test_asking_about_many_instants_costs_no_more_than_asking_about_one() -> Non
     assert often._search.work < 3 * once._search.work
 
 
-@pytest.mark.costly
+@pytest.mark.long(in_ci=[0])
 @pytest.mark.parametrize(("lead", "lag"), [("0s", "0s"), ("100h", "0s"), ("3h", "90m")])
 def test_periods_that_were_found_before_change_no_answer(lead: str, lag: str) -> None:
     spec = {

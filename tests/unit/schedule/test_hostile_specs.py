@@ -47,7 +47,6 @@ WORDS = st.sampled_from([*PARTS.split(), " ", "24 Dec 2027", "\0", "\n"])
 TEXTS = st.one_of(st.text(max_size=40), st.lists(WORDS, max_size=6).map("".join))
 
 
-@pytest.mark.costly
 @settings(max_examples=400, deadline=None)
 @given(TEXTS)
 def test_a_parser_reads_a_text_or_refuses_it_with_words(text: str) -> None:
@@ -60,7 +59,7 @@ def test_a_parser_reads_a_text_or_refuses_it_with_words(text: str) -> None:
         assert words
 
 
-@pytest.mark.costly
+@pytest.mark.long
 @settings(max_examples=200, deadline=None)
 @given(TEXTS)
 def test_a_suggestion_is_a_value_that_the_parser_takes(text: str) -> None:
@@ -101,7 +100,7 @@ earlyCloses lateOpens specialSessions breaks base overrides
 """
 
 
-@pytest.mark.costly
+@pytest.mark.long(in_ci=[0])
 @pytest.mark.parametrize("kind", sorted(SHIPPED))
 @settings(max_examples=200, deadline=None)
 @given(st.dictionaries(st.sampled_from(FIELDS.split()), VALUES, max_size=4))

@@ -38,7 +38,7 @@ def check(case: MarketCase, start: int, end: int, step: int) -> None:
     comparison.check(timeline_of(case), MarketOracle(case), start, end, step, case.lag * 60)
 
 
-@pytest.mark.costly
+@pytest.mark.long(in_ci=[0])
 @pytest.mark.contract("C2")
 @pytest.mark.parametrize("part", range(4))
 def test_sessions_over_every_change_of_2026_and_2027_in_every_kind_of_zone(part: int) -> None:
@@ -99,7 +99,6 @@ def cases(draw: st.DrawFn, earliest: int, latest: int) -> tuple[MarketCase, int]
     ), at
 
 
-@pytest.mark.costly
 @pytest.mark.contract("C2")
 @QUICK
 @given(cases(year(1975), year(9990)))
@@ -108,7 +107,7 @@ def test_any_calendar_agrees_at_every_half_hour(drawn: tuple[MarketCase, int]) -
     check(case, at, at + 4 * DAY, 1800)
 
 
-@pytest.mark.costly
+@pytest.mark.long
 @pytest.mark.contract("C12")
 @settings(QUICK, max_examples=40)
 @given(cases(year(1975), year(9990)), st.integers(0, 150), st.integers(0, 150))
@@ -117,7 +116,7 @@ def test_any_calendar_with_lead_and_lag_time_agrees(drawn: tuple[MarketCase, int
     check(replace(case, lead=lead, lag=lag), at, at + 3 * DAY, 5400)
 
 
-@pytest.mark.costly
+@pytest.mark.long
 @settings(QUICK, max_examples=50)
 @given(cases(year(1901), year(1975)))
 def test_any_calendar_agrees_in_the_years_of_odd_offsets(drawn: tuple[MarketCase, int]) -> None:
@@ -163,7 +162,7 @@ def nearly_constant(draw: st.DrawFn) -> MarketCase:
     )
 
 
-@pytest.mark.costly
+@pytest.mark.long
 @settings(QUICK, max_examples=40)
 @given(nearly_constant(), st.integers(FIRST, LAST))
 def test_skipping_ahead_finds_what_looking_at_each_week_finds(case: MarketCase, at: int) -> None:
@@ -171,7 +170,7 @@ def test_skipping_ahead_finds_what_looking_at_each_week_finds(case: MarketCase, 
     check_skipping_ahead(calendar.zone, MarketPattern(calendar), 0, at)
 
 
-@pytest.mark.costly
+@pytest.mark.long
 @settings(QUICK, max_examples=60)
 @given(cases(FIRST, LAST), st.integers(0, 3 * DAY))
 def test_the_next_change_does_not_depend_on_when_one_asks(drawn: tuple[MarketCase, int], later: int) -> None:

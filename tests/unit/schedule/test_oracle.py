@@ -56,7 +56,7 @@ def test_every_zone_changes_its_offset_when_the_oracle_says(part: int) -> None:
 NIGHTS = [(22 * 60, 6 * 60), (22 * 60, 150), (150, 210), (30, 90), (0, 1440), (23 * 60 + 45, 15), (125, 140)]
 
 
-@pytest.mark.costly
+@pytest.mark.long(in_ci=[0])
 @pytest.mark.contract("C1", "C8")
 @pytest.mark.parametrize("part", range(4))
 def test_nights_over_every_change_of_2026_and_2027_in_every_kind_of_zone(part: int) -> None:
@@ -109,7 +109,6 @@ def cases(draw: st.DrawFn, earliest: int, latest: int, lead: bool) -> tuple[Case
     ), at
 
 
-@pytest.mark.costly
 @pytest.mark.contract("C1")
 @QUICK
 @given(cases(year(1975), year(9990), False))
@@ -118,7 +117,6 @@ def test_any_schedule_agrees_at_every_half_hour(drawn: tuple[Case, int]) -> None
     check(case, at, at + 4 * DAY, 1800)
 
 
-@pytest.mark.costly
 @pytest.mark.contract("C12")
 @settings(QUICK, max_examples=80)
 @given(cases(year(1975), year(2400), True))
@@ -127,7 +125,7 @@ def test_any_schedule_with_lead_and_lag_time_agrees(drawn: tuple[Case, int]) -> 
     check(case, at, at + 2 * DAY, 3600)
 
 
-@pytest.mark.costly
+@pytest.mark.long
 @settings(QUICK, max_examples=60)
 @given(cases(year(1901), year(1975), False))
 def test_any_schedule_agrees_in_the_years_of_odd_offsets(drawn: tuple[Case, int]) -> None:
@@ -139,7 +137,7 @@ def test_any_schedule_agrees_in_the_years_of_odd_offsets(drawn: tuple[Case, int]
 places = st.tuples(st.sampled_from(["NP", "IR", "DE"]), st.integers(0, 6))
 
 
-@pytest.mark.costly
+@pytest.mark.long
 @pytest.mark.contract("C18")
 @settings(QUICK, max_examples=60)
 @given(cases(year(2015), year(2032), True), places)
@@ -206,7 +204,7 @@ def nearly_constant(draw: st.DrawFn) -> Case:
     )
 
 
-@pytest.mark.costly
+@pytest.mark.long
 @settings(QUICK, max_examples=60)
 @given(nearly_constant(), st.integers(FIRST, LAST))
 def test_skipping_ahead_finds_what_looking_at_each_week_finds(case: Case, at: int) -> None:

@@ -115,7 +115,6 @@ RULES = st.builds(
 FIRST = st.integers(0, 2_000).map(lambda days: date(2020, 1, 1) + timedelta(days=days))
 
 
-@pytest.mark.costly
 @settings(max_examples=200, deadline=None)
 @given(RULES, FIRST)
 def test_any_rule_names_the_dates_that_dateutil_names(rule: str, first: date) -> None:

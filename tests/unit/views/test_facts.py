@@ -6,7 +6,7 @@ from datetime import UTC, datetime
 import pytest
 
 from fivespot.views.facts import Claim, Fact, joined
-from simulation.truth_claims import CLAIMS
+from system.simulation.truth_claims import CLAIMS
 
 AT, STAMP = datetime(2027, 3, 2, 6, tzinfo=UTC), "2027-03-02T06:00:00Z"
 OF_OTHER_SITUATIONS = {Claim.UNSEEN, Claim.RATE_LIMIT_ALLOWS, Claim.EMERGENCY_ENDS}

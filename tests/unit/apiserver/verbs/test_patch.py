@@ -9,7 +9,6 @@ from typing import Any
 import hypothesis.strategies as st
 import jsonpatch
 import jsonpointer
-import pytest
 from hypothesis import given, settings
 
 from fivespot.apiserver.protocol.status import StatusError
@@ -42,7 +41,6 @@ PATCHED = st.dictionaries(
 )
 
 
-@pytest.mark.costly
 @settings(max_examples=150)
 @given(PATCHED, st.lists(OPERATIONS, min_size=1, max_size=4))
 def test_a_json_patch_leaves_what_it_is_applied_to_as_it_was(value: dict[str, Any], patch: list[Any]) -> None:

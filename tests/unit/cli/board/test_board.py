@@ -181,7 +181,7 @@ def test_equal_rows_fold_and_the_cursor_still_reaches_each(told: Told, phases: l
     assert f">m-{len(phases) - 1}" in picture(told, keys=PAGE_DOWN * 5)
 
 
-@pytest.mark.costly
+@pytest.mark.long(in_ci=[0])
 @pytest.mark.parametrize("failed", [2, 25])
 def test_a_problem_stays_on_a_small_screen_wherever_the_cursor_is(told: Told, failed: int) -> None:
     for number in range(40):

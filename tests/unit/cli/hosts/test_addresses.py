@@ -42,7 +42,6 @@ def test_a_usual_title_gives_the_addresses(tmp_path, title):
     assert Manifest(tmp_path).addresses_from(sheet) == BOTH
 
 
-@pytest.mark.costly
 def test_a_workbook_gives_them_too(tmp_path):
     book = openpyxl.Workbook()
     for row in (("Host name", "IP\naddress"), *BOTH.items()):

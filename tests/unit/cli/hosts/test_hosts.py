@@ -415,7 +415,7 @@ def test_only_the_doubtful_cell_gets_a_warning(column, sound, doubtful):
     assert re.findall(rf"warning: .*lines? ([-\d, ]+): {column}", said) == ["3"]
 
 
-@pytest.mark.costly
+@pytest.mark.long
 def test_a_huge_file_is_refused_unless_a_filter_picks_from_it():
     given = "name,Site\nelm,Bern\n" + "other,Genf\n" * 20_000
     with pytest.raises(ConfigError, match="20,000 rows"):

@@ -136,7 +136,6 @@ def as_csv(rows, serial, random):
     return text.getvalue().encode(encoding), *(["--encoding", encoding] if encoding == "cp1252" else [])
 
 
-@pytest.mark.costly
 @settings(max_examples=40)
 @given(BLOCKS, st.randoms(use_true_random=True))
 def test_a_list_comes_back_as_it_was_written_and_every_other_row_is_accounted_for(blocks, random):

@@ -197,7 +197,7 @@ def test_the_remaining_verdict_is_described() -> None:
     )
 
 
-@pytest.mark.costly
+@pytest.mark.long
 @given(
     active=st.booleans(),
     minutes=st.integers(1, 20_000),

@@ -55,7 +55,6 @@ def test_a_fraction_of_a_second_is_kept(tmp_path: Path) -> None:
     ]
 
 
-@pytest.mark.costly
 def test_the_zone_of_the_process_changes_nothing(hours: str) -> None:
     arguments = ["-f", hours, "--from", "2027-03-27", "--to", "+3d"]
     environment = {key: value for key, value in os.environ.items() if key != "NO_COLOR"}
@@ -248,7 +247,7 @@ def test_a_year_of_nights_takes_well_under_a_second_of_work(tmp_path: Path) -> N
     assert len(found["transitions"]) == 2 * 365
 
 
-@pytest.mark.costly
+@pytest.mark.long
 def test_neither_the_help_nor_json_imports_what_draws_and_exports(hours: str) -> None:
     code = (
         "import sys\nfrom click.testing import CliRunner\nfrom fivespot.cli.main import cli\n"

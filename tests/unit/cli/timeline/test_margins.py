@@ -83,7 +83,7 @@ def test_a_calendars_event_says_how_much_of_it_they_are(tmp_path: Path) -> None:
     assert event["DESCRIPTION"] == "Active for 11 h 30 min. Lead and lag time are 3 h of it."
 
 
-@pytest.mark.costly
+@pytest.mark.long
 def test_the_picture_has_them_in_a_colour_of_their_own(tmp_path: Path) -> None:
     def colours(spec: Json) -> set[object]:
         target = tmp_path / "s.png"

@@ -55,7 +55,7 @@ def test_it_is_a_valid_picture_of_the_expected_size_with_the_right_share_of_colo
     assert found[255, 255, 255] > 0.2
 
 
-@pytest.mark.costly
+@pytest.mark.long
 def test_the_same_schedule_gives_the_same_bytes_and_another_one_others() -> None:
     first = picture(NIGHT, "2027-03-22", "+14d")
     assert first == picture(NIGHT, "2027-03-22", "+14d")
@@ -69,7 +69,7 @@ def test_long_periods_become_pictures_that_still_fit_a_screen_or_a_page(days: in
     assert width * DPI == 1320
 
 
-@pytest.mark.costly
+@pytest.mark.long
 def test_a_year_and_a_name_with_odd_characters_can_be_drawn() -> None:
     data = picture(NIGHT, "2027-01-01", "2028-01-01", title=f"TimeBasedSpotSchedule a$b_{'long-' * 40}$x^2$")
     assert pixels(data) == tuple(int(inches * DPI) for inches in size(365))
@@ -92,7 +92,7 @@ def test_without_matplotlib_the_error_says_how_to_install_it(monkeypatch: pytest
     assert "pip install 'matplotlib" in str(result.exception)
 
 
-@pytest.mark.costly
+@pytest.mark.long
 def test_settings_of_the_user_do_not_change_it() -> None:
     import matplotlib as mpl  # noqa: PLC0415 - only this file's tests pay for the import
 

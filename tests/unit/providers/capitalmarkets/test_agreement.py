@@ -69,7 +69,6 @@ specs = st.fixed_dictionaries(
 )
 
 
-@pytest.mark.costly
 @settings(max_examples=100)
 @given(specs)
 def test_the_model_accepts_what_the_calendar_can_read_and_nothing_else(spec: Json) -> None:

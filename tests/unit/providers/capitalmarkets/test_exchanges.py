@@ -22,7 +22,6 @@ from fivespot.providers.sdk import NoVerdict
 from fivespot.runtime import ConfigError
 from fivespot.schedule.market.catalog import ALIASES, Catalog
 from fivespot.schedule.market.exchange import format_hours
-from support.sweeps import first
 from unit.cli.timeline.samples import manual, schedule, shown, write
 
 pytestmark = pytest.mark.contract("C2.1")
@@ -45,7 +44,8 @@ def test_the_package_has_every_exchange_of_the_table_up_to_its_horizon() -> None
     assert set(ALIASES.values()) <= set(TABLE)
 
 
-@pytest.mark.parametrize("code", first(8, TABLE))
+@pytest.mark.long(in_ci=range(8))
+@pytest.mark.parametrize("code", TABLE)
 def test_every_session_equals_the_source(code: str) -> None:
     period = datetime(2020, 1, 1, tzinfo=UTC), datetime(2100, 1, 1, tzinfo=UTC)
     edges = [int(at.timestamp()) for at, _ in market(code, breaks="GiveBack").timeline.transitions(*period)]

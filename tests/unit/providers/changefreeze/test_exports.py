@@ -191,7 +191,6 @@ def test_a_calendar_that_is_closed_by_default_freezes_between_its_events(text, s
     assert frozen(text, **spec) == expected
 
 
-@pytest.mark.costly
 def test_a_closed_calendar_is_the_opposite_of_an_open_one_at_every_instant():
     rng = random.Random(1)
     for _ in range(40):
@@ -207,7 +206,6 @@ def test_a_closed_calendar_is_the_opposite_of_an_open_one_at_every_instant():
             assert (first.active, first.until) == (not second.active, second.until), (events, at)
 
 
-@pytest.mark.costly
 def test_events_that_are_over_do_not_count_against_the_limit():
     history = [recurring("FREQ=DAILY;UNTIL=20200105"), event("DTSTART:20200101")] * 2001
     assert decided(feed(*history, event(*EVENING))).until == datetime(2027, 2, 1, 18, tzinfo=UTC)

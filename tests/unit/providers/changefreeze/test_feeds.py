@@ -57,7 +57,7 @@ def random_rule(rng: random.Random) -> str:
     return f"FREQ={rng.choice(shapes)};INTERVAL={rng.choice([1, 1, 2, 3, 5])};COUNT={rng.randint(1, 10)}"
 
 
-@pytest.mark.costly
+@pytest.mark.long
 def test_rules_give_the_occurrences_that_dateutil_gives_from_any_instant_on() -> None:
     rng, rrulestr = random.Random(1), import_module("dateutil.rrule").rrulestr
     for _ in range(300):
@@ -72,7 +72,6 @@ def test_rules_give_the_occurrences_that_dateutil_gives_from_any_instant_on() ->
         assert [at for at in listed if at >= since] == [at for at in expected if at >= since], (rule, start)
 
 
-@pytest.mark.costly
 @pytest.mark.contract("C12")
 def test_verdicts_and_next_changes_equal_a_scan_of_every_hour() -> None:
     rng = random.Random(2)

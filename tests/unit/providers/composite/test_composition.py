@@ -49,7 +49,6 @@ def hourly(active: set[int]) -> Outlook:
     return outlook
 
 
-@pytest.mark.costly
 @settings(max_examples=100)
 @given(
     st.lists(st.sets(st.integers(0, 11)), min_size=4, max_size=4),

@@ -440,7 +440,6 @@ def present(plan: Iterable[Asked], now: int) -> list[Asked]:
     return [one for one in plan if one.seen <= now < one.gone]
 
 
-@pytest.mark.costly
 @pytest.mark.contract("C7")
 @given(plans, flips, st.booleans())
 def test_minute_by_minute_it_says_what_the_rules_say_and_when_that_changes(
@@ -460,7 +459,7 @@ def test_minute_by_minute_it_says_what_the_rules_say_and_when_that_changes(
         assert folded.verdict.until == (None if expected is None else minute(expected))
 
 
-@pytest.mark.costly
+@pytest.mark.long
 @given(plans, flips, st.booleans())
 def test_waking_up_when_it_asks_to_is_as_good_as_looking_every_minute(
     plan: list[Asked], changes: list[int], first: bool

@@ -456,7 +456,7 @@ async def test_a_source_that_fails_is_reported_and_asked_less_and_less_often(
             assert stage.status(GAUGES, "load")["lastTransitionTime"] == "2026-12-01T12:00:00Z", "no flip came of it"
 
 
-@pytest.mark.costly
+@pytest.mark.long
 async def test_an_edited_spec_is_decided_again_soon_however_long_the_one_before_has_failed(stage: Stage) -> None:
     world = World()
     with structlog.testing.capture_logs():

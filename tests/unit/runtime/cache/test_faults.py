@@ -262,7 +262,7 @@ async def test_a_synced_informer_that_loses_its_server_stays_synced_and_tells(se
         assert seen.lines == ["ADDED a", "ADDED b"]
 
 
-@pytest.mark.costly
+@pytest.mark.long
 async def test_sixty_informers_are_current_seconds_after_the_last_of_many_restarts_and_do_not_come_back_together(
     server: Server,
 ) -> None:

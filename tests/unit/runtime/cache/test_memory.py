@@ -61,7 +61,7 @@ def test_an_object_costs_its_kept_bytes_and_about_a_kilobyte(projection: Project
     assert used / COUNT < budget
 
 
-@pytest.mark.costly
+@pytest.mark.long
 def test_words_that_are_made_up_without_end_are_not_kept_for_ever() -> None:
     """A table that is keyed by generated names must not grow with each of them."""
     first, again = (msgspec.json.decode(b'"a-name-that-lasts"') for _ in range(2))

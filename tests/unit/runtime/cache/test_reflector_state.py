@@ -409,7 +409,6 @@ POSSIBLE: dict[type[Effect], tuple[type[Event], ...]] = {
 }
 
 
-@pytest.mark.costly
 @settings(max_examples=100)
 @given(st.data(), st.booleans())
 def test_whatever_happens_there_is_one_next_step_and_no_hot_loop(data: st.DataObject, streaming: bool) -> None:

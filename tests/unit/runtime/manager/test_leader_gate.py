@@ -23,7 +23,6 @@ from fivespot.runtime.manager.leader_gate import LeaderGate, Term
 from fivespot.runtime.objects import Key, Resource, merge_patch
 from fivespot.testing.cluster.transport import ServerTransport
 from support.pausable import PROCESS, PausableLoop
-from support.sweeps import first
 
 from .fakes import LeaseServer
 
@@ -284,8 +283,9 @@ def steps_to_pause_at() -> list[int]:
 STEPS = steps_to_pause_at()
 
 
+@pytest.mark.long(in_ci=[0])
 @pytest.mark.contract("B5.5")
-@pytest.mark.parametrize("length", first(1, [0.6, 3.0, 9.0, 20.0]))
+@pytest.mark.parametrize("length", [0.6, 3.0, 9.0, 20.0])
 def test_a_leader_that_was_paused_before_any_step_writes_nothing_without_its_lease(length: float) -> None:
     assert len(STEPS) > 60
     for step in STEPS:

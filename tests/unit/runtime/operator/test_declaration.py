@@ -232,7 +232,6 @@ async def test_a_misuse_names_its_remedy(cluster, use, words) -> None:
             await asyncio.sleep(1)
 
 
-@pytest.mark.costly
 async def test_the_cron_example_starts_each_job_on_time_and_keeps_the_last(fivespot_cluster) -> None:
     cluster, operator, started = fivespot_cluster, example("cron_job"), {}
     await cluster.install(operator.DEFINITION, webhooks=operator.WEBHOOKS)
@@ -248,7 +247,7 @@ async def test_the_cron_example_starts_each_job_on_time_and_keeps_the_last(fives
     assert [job.head.name for job in await cluster.client.list(JOBS)] == list(started)[-2:]
 
 
-@pytest.mark.costly
+@pytest.mark.long
 def test_a_declaration_and_webhooks_load_neither_the_generated_models_nor_a_server() -> None:
     code = """
 import sys, fivespot.runtime.operator, fivespot.runtime.webhooks, fivespot.runtime.resources

@@ -241,7 +241,7 @@ async def test_a_run_that_never_waits_leaves_the_loop_to_others() -> None:
         assert 5 < len(runs.keys) < 60
 
 
-@pytest.mark.costly
+@pytest.mark.long
 async def test_ten_thousand_keys_that_all_ask_to_be_repeated_keep_going() -> None:
     """A bounded channel between worker and queue would deadlock here."""
 

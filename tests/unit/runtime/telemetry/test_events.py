@@ -118,7 +118,7 @@ async def test_writes_are_counted_when_they_are_done_and_shown_while_they_are_un
         assert bench.shown("fivespot_event_writes_in_progress", "fivespot_events_written_total") == (0, 3)
 
 
-@pytest.mark.costly
+@pytest.mark.long
 async def test_a_flood_of_identical_events_is_few_writes_and_blocks_nobody() -> None:
     server = FakeServer(latency=0.02)
     bench = Bench(server)

@@ -147,7 +147,6 @@ anything = st.recursive(
 )
 
 
-@pytest.mark.costly
 @given(message=st.text(st.characters(codec=None)), fields=st.dictionaries(st.text(), anything, max_size=4))
 def test_no_value_breaks_the_line_or_raises(message: str, fields: dict[str, Any]) -> None:
     event = {"event": message, "level": "info", "time": "t", **{f"f_{name}": value for name, value in fields.items()}}

@@ -325,7 +325,7 @@ def test_without_the_library_a_line_names_what_is_missing(
     ]
 
 
-@pytest.mark.costly
+@pytest.mark.long
 def test_unasked_nothing_of_opentelemetry_is_loaded() -> None:
     code = f"""
 import sys

@@ -360,7 +360,6 @@ async def test_a_timeout_that_races_with_an_add_loses_no_key() -> None:
     assert not queue._waiters
 
 
-@pytest.mark.costly
 async def test_a_cancellation_that_races_with_an_add_loses_no_key_and_stops_no_other_getter() -> None:
     rng = random.Random(55)
     queue = make()

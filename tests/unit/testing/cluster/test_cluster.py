@@ -56,7 +56,6 @@ async def test_what_is_written_is_there_and_the_clock_stands_still_meanwhile(fiv
         await client.get(CONFIG_MAPS, Key("default", "b"))
 
 
-@pytest.mark.costly
 async def test_a_day_of_a_schedule_passes_and_flips_at_the_minute(fivespot_cluster: EmbeddedCluster) -> None:
     cluster = fivespot_cluster
     await cluster.install(*definitions())
@@ -73,7 +72,6 @@ async def test_a_day_of_a_schedule_passes_and_flips_at_the_minute(fivespot_clust
         assert await is_active(cluster, "day") is False
 
 
-@pytest.mark.costly
 async def test_a_manager_becomes_ready_and_can_die_and_be_followed_by_another(
     fivespot_cluster: EmbeddedCluster,
 ) -> None:
@@ -168,7 +166,7 @@ async def test_a_watch_ends_when_nothing_has_come_for_its_idle_time(fivespot_clu
             await watch.next()
 
 
-@pytest.mark.costly
+@pytest.mark.long
 @pytest.mark.parametrize(("mode", "marker", "warned"), [("strict", "anyio", True), ("auto", "asyncio", False)])
 def test_the_summary_tells_of_real_time_without_failing_the_test(tmp_path, mode, marker, warned) -> None:
     settings = f"asyncio_mode = {mode}\nasyncio_default_fixture_loop_scope = function\nfilterwarnings = error"

@@ -90,7 +90,7 @@ def test_a_limit_is_not_exceeded_because_the_work_before_it_is_slow() -> None:
     assert at == pytest.approx(1)
 
 
-@pytest.mark.costly
+@pytest.mark.long
 def test_what_is_lost_is_caught_up_with_for_a_moment_only() -> None:
     async def main() -> float:
         threading.Event().wait(0.4)

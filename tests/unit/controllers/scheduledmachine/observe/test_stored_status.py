@@ -104,7 +104,6 @@ json_values = st.recursive(
 _FIELDS = ("spotSchedule", "machineRef", "bootstrapRef", "shutdownRequestedTime", "replacements", "conditions", "phase")
 
 
-@pytest.mark.costly
 @given(st.dictionaries(st.sampled_from(_FIELDS), json_values))
 def test_no_status_makes_the_reader_raise(stored: dict[str, Any]) -> None:
     found = read_stored_status({"status": stored})

@@ -1,0 +1,3 @@
+from unit.providers.conftest import schedules
+
+__all__ = ["schedules"]
