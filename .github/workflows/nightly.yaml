@@ -67,6 +67,7 @@ jobs:
           - truth
           - answers
           - mutants
+          - cores
           - night
           - hosts
           - soak

@@ -5,6 +5,7 @@ from __future__ import annotations
 from .bounds import benchmark
 from .comparison.proof import comparison
 from .controller_runtime import controller_runtime
+from .cores.proof import cores
 from .freezes import freezes
 from .fuzz.proof import fuzz
 from .guest.desk import desk
@@ -73,6 +74,14 @@ PROOFS = (
     ),
     Proof(
         "mutants", "The simulation's checker detects deliberate mistakes in the product.", mutants, needs_programs=False
+    ),
+    Proof(
+        "cores",
+        "The own tests of the contract, of decide, of the deadline, of the work queue and of the store each kill at "
+        "least 90% of a random sample of mutants.",
+        cores,
+        cases=300,
+        needs_programs=False,
     ),
     Proof(
         "night",

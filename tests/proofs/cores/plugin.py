@@ -14,8 +14,9 @@ import os
 import random
 import signal
 import time
+import warnings
 from pathlib import Path
-from types import FunctionType
+from types import CodeType, FunctionType
 from typing import NamedTuple
 
 import coverage
@@ -105,10 +106,11 @@ class _Trial:
             return False
         # Here, so that an error of ours does not count as a failed test.
         function = self._functions[str(file), mutant.function.line]
-        original, function.__code__ = function.__code__, mutant.code()
+        original = function.__code__
+        _give_code(function, mutant.code())
         process = _FORK.Process(target=self._run, args=[tests])
         process.start()
-        function.__code__ = original
+        _give_code(function, original)
         process.join()
         if process.exitcode:
             # The same test is likely to kill the next mutant too.
@@ -124,6 +126,12 @@ class _Trial:
             if _fails(test.item, following and following.item):
                 os._exit(1)
         os._exit(0)
+
+
+def _give_code(function: FunctionType, code: CodeType) -> None:
+    # Python warns if a generator loses its only `yield`.
+    with warnings.catch_warnings(action="ignore", category=DeprecationWarning):
+        function.__code__ = code
 
 
 def _surveyed(items: list[pytest.Item], files: set[Path]) -> list[_Test]:
