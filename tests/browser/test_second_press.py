@@ -203,7 +203,6 @@ def test_a_second_press_changes_nothing_at_any_gap(site, visit, device):
     sweep(Owner(site, visit, device), [(gap, is_answer_slow) for gap in gaps for is_answer_slow in (False, True)])
 
 
-@pytest.mark.long
 def test_a_held_or_hammered_enter_opens_a_dialog_that_waits_and_then_confirms_the_selected_choice(site, visit):
     owner = Owner(site, visit, "Enter")
     hand, keyboard = owner.hand, owner.page.keyboard

@@ -49,7 +49,7 @@ def test_the_networks_of_a_key_follow_the_setting_and_outlast_it(server):
         assert server.read(KEYS) == f'from="10.0.0.0/8" {KEY}\n'
 
 
-@pytest.mark.long(in_ci=[0])
+@pytest.mark.long(in_ci=[0, 2])
 @pytest.mark.parametrize(
     ("written", "result"),
     [

@@ -95,7 +95,6 @@ def test_forwarding_that_an_undo_has_left_on_is_not_taken_for_the_owners_routing
     assert " keep eno1 eno2\n" in server.read(f"{UNITS}/lending-no-routing.service")
 
 
-@pytest.mark.long
 def test_an_rpcbind_that_the_script_brings_never_starts_unless_somebody_unmasks_it(server):
     offer_nfs_with_rpcbind(server)
     server.succeed("apply")

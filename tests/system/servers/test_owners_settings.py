@@ -176,7 +176,7 @@ def test_ufw_is_found_in_any_language(server):
     assert "10250" in server.read("/etc/ufw/rules")
 
 
-@pytest.mark.long
+@pytest.mark.long(in_ci=[0])
 @pytest.mark.parametrize("firewall", ["ufw", "firewalld"])
 def test_rights_that_are_no_longer_asked_for_stay_and_are_named_with_commands_that_remove_them(new_server, firewall):
     server, fresh = new_server(), new_server()

@@ -124,7 +124,6 @@ def checkout(tmp_path, new_server):
     return Checkout(tmp_path / "checkout", new_server)
 
 
-@pytest.mark.long
 def test_servers_that_are_off_refused_or_lent_do_not_stop_the_others(checkout):
     checkout.list_host(on=False)
     node, lent = checkout.list_host(), checkout.list_host()
@@ -297,7 +296,7 @@ def test_the_settings_reach_the_server(checkout):
     assert not server.path("/etc/systemd/system/sleep.target").is_symlink()
 
 
-@pytest.mark.long
+@pytest.mark.long(in_ci=[2])
 @pytest.mark.parametrize(
     ("setting", "options", "naming"),
     [

@@ -167,7 +167,7 @@ def test_undo_waits_until_the_server_is_back_and_reset(server):
     server.succeed("undo")
 
 
-@pytest.mark.long(in_ci=[0])
+@pytest.mark.long(in_ci=[0, 2, 12])
 @pytest.mark.parametrize(
     "option",
     [
