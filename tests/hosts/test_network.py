@@ -36,7 +36,6 @@ PREPARED_FILES = (
     "/etc/systemd/system/lending-no-routing.service",
     "/etc/systemd/system/kubelet.service.d/workstation.conf",
 )
-LONG = pytest.mark.long
 NEEDS_LEGACY = pytest.mark.skipif(
     not Path("/proc/net/ip_tables_names").exists(), reason="the kernel has no legacy iptables"
 )
@@ -98,8 +97,8 @@ def expect_owner_cut_off(lab):
     ("mode", "backend"),
     [
         ("iptables", "nft"),
-        pytest.param("nftables", "nft", marks=LONG),
-        pytest.param("iptables", "legacy", marks=[LONG, NEEDS_LEGACY, pytest.mark.may_skip]),
+        ("nftables", "nft"),
+        pytest.param("iptables", "legacy", marks=[NEEDS_LEGACY, pytest.mark.may_skip]),
     ],
 )
 def test_each_night_is_like_the_first_and_each_reset_gives_the_owner_their_network(tmp_path, mode, backend):
@@ -125,7 +124,6 @@ def test_each_night_is_like_the_first_and_each_reset_gives_the_owner_their_netwo
         lab.expect_network_as_before()
 
 
-@LONG
 @pytest.mark.contract("B19.12")
 def test_a_desk_that_the_guard_of_0_6_0_has_left_dirty_works_at_its_next_join(tmp_path):
     with office_with_desk(tmp_path) as lab:
@@ -142,7 +140,6 @@ def test_a_desk_that_the_guard_of_0_6_0_has_left_dirty_works_at_its_next_join(tm
         lab.expect_owner_connected()
 
 
-@LONG
 def test_the_rehearsal_fails_on_a_desk_that_drops_the_tunnel_and_troubleshooting_finds_that_desk(tmp_path):
     with office(tmp_path, hosts=3) as lab:
         user, (closed, sound, _permanent) = lab.user, lab.user.cluster.hosts
@@ -167,7 +164,6 @@ def test_the_rehearsal_fails_on_a_desk_that_drops_the_tunnel_and_troubleshooting
         assert (user.status()["phase"], closed.name in user.nodes()) == ("Disabled", False)
 
 
-@LONG
 @pytest.mark.contract("B2.12")
 @pytest.mark.parametrize("mode", ["iptables", "nftables"])
 def test_a_desk_without_guard_and_clean_up_runs_no_pod_by_day_and_jobs_the_next_night(tmp_path, mode):
@@ -194,7 +190,6 @@ def lend_a_standing_node(user):
     user.follow_other_distributions()
 
 
-@LONG
 @pytest.mark.parametrize(("lend", "mode"), [(lend_with_kubeadm, "nftables"), (lend_a_standing_node, "iptables")])
 def test_the_clean_ups_of_the_recipes_without_a_guard_suffice(tmp_path, lend, mode):
     with office_with_desk(tmp_path, mode) as lab:

@@ -128,7 +128,7 @@ class Together:
 
 @pytest.mark.long
 @pytest.mark.contract("C9", "C10")
-@pytest.mark.parametrize("optional", [False, pytest.param(True, marks=pytest.mark.long)], ids=["required", "optional"])
+@pytest.mark.parametrize("optional", [False, True], ids=["required", "optional"])
 async def test_conforming_providers_pass_all_rules_including_the_shipped_ones(
     control_plane: ControlPlane, manager: ManagerProcess, toys: None, optional: bool
 ) -> None:

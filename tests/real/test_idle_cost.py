@@ -44,7 +44,7 @@ class Fleet:
     "fleet",
     [
         pytest.param(Fleet(160, 20, 20), id="two hundred"),
-        pytest.param(Fleet(1680, 200, 120), id="two thousand", marks=[pytest.mark.long, pytest.mark.alone]),
+        pytest.param(Fleet(1680, 200, 120), id="two thousand", marks=pytest.mark.alone),
     ],
 )
 def test_steady_machines_cause_no_write_in_a_minute_and_none_after_a_restart(

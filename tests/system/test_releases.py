@@ -88,13 +88,13 @@ def test_nothing_of_a_release_is_gone_or_has_another_meaning(release: str, part:
     assert not lost, "\n".join([REMEDY, *lost])
 
 
-def releases_with(course: str) -> list[str]:
-    return [release for release in RELEASES if (RECORDS / release / f"{course}.json").exists()]
+def stored_lendings(course: str) -> list[object]:
+    """Return a case for each release that recorded a course. CI runs the oldest and the newest."""
+    releases = [release for release in RELEASES if (RECORDS / release / f"{course}.json").exists()]
+    return [pytest.param(each, course, marks=pytest.mark.long if each in releases[1:-1] else ()) for each in releases]
 
 
-@pytest.mark.parametrize(
-    ("release", "course"), [(release, course) for course in COURSES for release in releases_with(course)]
-)
+@pytest.mark.parametrize(("release", "course"), [case for course in COURSES for case in stored_lendings(course)])
 def test_a_lending_goes_on_as_under_the_release_that_stored_it(release: str, course: str) -> None:
     objects = read_record(release, course)
     later = objects.pop("later")

@@ -115,7 +115,7 @@ def one_round(
 
 @pytest.mark.parametrize(
     ("count", "machines"),
-    [pytest.param(4, 40, id="four"), pytest.param(20, 440, id="twenty", marks=pytest.mark.long)],
+    [pytest.param(4, 40, id="four"), pytest.param(20, 440, id="twenty")],
 )
 def test_kinds_that_come_change_and_go_leave_informers_tasks_and_memory_as_they_were(
     plane: ControlPlane, played: ProviderKind, count: int, machines: int

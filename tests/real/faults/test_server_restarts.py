@@ -166,8 +166,8 @@ def works(plane: ControlPlane, since: int, seconds: float) -> bool:
     ("restarts", "each", "client"),
     [
         pytest.param(3, 10, "fivespot", id="three times with sixty machines"),
-        pytest.param(3, 10, "kubernetes-asyncio", id="the same on kubernetes-asyncio", marks=pytest.mark.long),
-        pytest.param(10, 50, "fivespot", id="ten times with three hundred machines", marks=pytest.mark.long),
+        pytest.param(3, 10, "kubernetes-asyncio", id="the same on kubernetes-asyncio"),
+        pytest.param(10, 50, "fivespot", id="ten times with three hundred machines"),
     ],
 )
 def test_servers_killed_again_and_again_under_churn_lose_nothing_and_leave_nothing_behind(

@@ -106,17 +106,7 @@ def counter(fleet, name):
     return sum(float(line.split()[-1]) for line in lines if line.startswith(f"{name}{{"))
 
 
-@pytest.mark.parametrize(
-    ("pools", "first", "days"),
-    [
-        pytest.param(
-            3,
-            25,
-            4,
-        ),
-        pytest.param(30, 1, 31, marks=pytest.mark.long),
-    ],
-)
+@pytest.mark.parametrize(("pools", "first", "days"), [(3, 25, 4), (30, 1, 31)])
 async def test_each_size_and_the_hours_equal_an_independent_calculation(monkeypatch, pools, first, days):
     # Nobody else writes here, so the poll at rest has nothing to find.
     monkeypatch.setattr(controller, "_POLL", 6 * 3600.0)

@@ -50,20 +50,22 @@ async def play(first, last, monkeypatch):
     return floor
 
 
+@pytest.mark.long
 @pytest.mark.timeout(1800)
 @pytest.mark.parametrize(
     ("first", "last"),
     [
         pytest.param(date(2027, 11, 24), date(2027, 11, 29), id="Thanksgiving"),
-        pytest.param(date(2027, 12, 23), date(2028, 1, 4), id="the end of a year", marks=pytest.mark.long),
+        pytest.param(date(2027, 12, 23), date(2028, 1, 4), id="the end of a year"),
         # New York changes its clocks on the 14th, and Europe on the 28th.
-        pytest.param(date(2027, 3, 1), date(2027, 4, 1), id="the month of March", marks=pytest.mark.long),
+        pytest.param(date(2027, 3, 1), date(2027, 4, 1), id="the month of March"),
     ],
 )
 async def test_the_rack_is_lent_only_outside_trading_without_a_message_or_a_warning(first, last, monkeypatch):
     assert (await play(first, last, monkeypatch)).warnings == set()
 
 
+@pytest.mark.long
 async def test_the_rack_is_back_for_every_session_after_the_end_of_the_data(monkeypatch):
     first, last = date(2028, 12, 28), date(2029, 1, 9)
     assert first < Catalog().get("XNYS").last < last

@@ -114,6 +114,7 @@ def test_machines_come_and_go_and_ctrl_c_leaves_nothing(tmp_path: Path) -> None:
         urlopen(f"{url}/version", timeout=HANG_SECONDS)
 
 
+@pytest.mark.long
 def test_the_lab_is_lent_for_a_night_and_the_silent_server_is_named_with_its_owner(tmp_path: Path) -> None:
     with demo(tmp_path, "--scenario", "lab", "--speed", "3600") as running:
         read_until(running, r"Mon 19:.*ScheduledMachineSet/lab .*40 of 40")

@@ -93,8 +93,8 @@ async def test_one_message_tells_a_rack_that_stays_lent_from_one_that_stays_down
     ("repaired", "pods", "ended"),
     [
         pytest.param("03 11:00", 5, "03 11:20", id="during trading"),
-        pytest.param("08 19:00", 5, "08 19:20", id="in the evening after a weekend", marks=pytest.mark.long),
-        pytest.param("02 19:00", 0, "09 19:20", id="without any work", marks=pytest.mark.long),
+        pytest.param("08 19:00", 5, "08 19:20", id="in the evening after a weekend"),
+        pytest.param("02 19:00", 0, "09 19:20", id="without any work"),
     ],
 )
 async def test_an_outage_of_prometheus_is_one_message_and_one_ending(repaired, pods, ended):
