@@ -18,6 +18,8 @@ from fivespot.lending.kinds import SCHEDULED_MACHINES
 from fivespot.testing.clusterapi import SimulatedHosts
 from support.ui_fleet import HOURS, body, edit, weekdays
 
+pytestmark = pytest.mark.long
+
 
 def tuesday(hour, minute=0):
     return datetime(2026, 11, 24, hour, minute, tzinfo=UTC)
@@ -106,7 +108,6 @@ def test_the_one_desk_that_may_run_jobs_comes_before_thirty_that_are_off(desks, 
     expect(attention.locator(".name b")).to_have_text(["default/lab-38", "default/lab-1 and 29 more"])
 
 
-@pytest.mark.long
 def test_a_desk_that_returns_with_a_new_host_id_counts_once(desks, visit):
     site = desks.site
     desks.lend(2)
@@ -128,7 +129,6 @@ def test_a_desk_that_returns_with_a_new_host_id_counts_once(desks, visit):
     expect(page.get_by_role("dialog")).to_contain_text("from SN1 to SN9")
 
 
-@pytest.mark.long
 def test_a_desk_that_is_cut_off_has_one_problem_and_one_that_was_kept_starts_with_the_others(desks, visit):
     site = desks.site
     desks.lend(4)
@@ -151,7 +151,6 @@ def green_share(area):
     return area.locator(".meter .up").bounding_box()["width"] / area.locator(".meter").bounding_box()["width"]
 
 
-@pytest.mark.long
 def test_desks_with_two_problems_are_counted_alike_all_over_the_page(desks, visit):
     for number in range(1, 5):
         desks.set_fault(number, "off")
@@ -172,7 +171,6 @@ def test_desks_with_two_problems_are_counted_alike_all_over_the_page(desks, visi
     assert green_share(fleet) == pytest.approx(4 / 12, abs=0.02)
 
 
-@pytest.mark.long
 @pytest.mark.contract("B4.13")
 def test_desks_whose_guards_knew_the_deadline_are_not_late_while_no_manager_runs(desks, visit):
     desks.lend(3)
@@ -187,7 +185,6 @@ def test_desks_whose_guards_knew_the_deadline_are_not_late_while_no_manager_runs
     expect(attention).not_to_contain_text("Late")
 
 
-@pytest.mark.long
 def test_the_history_of_an_unreachable_desk_has_the_words_of_its_row_and_of_the_report(desks, visit):
     site = desks.site
     desks.lend(2)

@@ -21,6 +21,8 @@ from support.doc_pages import blocks_run_by
 from support.sandbox import shell_in
 from support.transcript import DOCS
 
+pytestmark = pytest.mark.long
+
 ROLE = Path(__file__).parents[2] / "manifests/calendar-feeds/role.yaml"
 FREEZE, MARKET = "ChangeFreezeSchedule", "CapitalMarketsSchedule"
 

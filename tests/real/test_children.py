@@ -25,6 +25,8 @@ from support.notes import DEFINITION, NOTES, Note
 from support.operators import managing, until
 from support.tiers import on_embedded
 
+pytestmark = pytest.mark.long
+
 RBAC = "rbac.authorization.k8s.io"
 
 
@@ -109,7 +111,6 @@ async def refusals(client, name) -> list[str]:
     return refused
 
 
-@pytest.mark.long
 async def test_owner_references_need_the_same_rights_in_memory(own_control_plane, tmp_path) -> None:
     rule = {"apiGroups": [""], "resources": ["configmaps", "secrets"], "verbs": ["create", "patch"]}
     narrow = {"apiVersion": f"{RBAC}/v1", "kind": "ClusterRole", "metadata": {"name": "narrow"}, "rules": [rule]}

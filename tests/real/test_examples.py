@@ -25,6 +25,8 @@ from support import eventually, make_namespace
 from support.doc_pages import python_files
 from support.programs import Program
 
+pytestmark = pytest.mark.long
+
 REPOSITORY = Path(__file__).resolve().parents[2]
 EXAMPLES = REPOSITORY / "examples"
 OVERVIEW = REPOSITORY / "docs" / "develop" / "library.md"
@@ -131,7 +133,6 @@ def definition(group: str, kind: str) -> dict[str, Any]:
 # Hello world -----------------------------------------------------------------------------------------------------
 
 
-@pytest.mark.long(in_ci=[0])
 @pytest.mark.parametrize(
     ("file", "children"), [("notes.py", ["one"]), ("own_client.py", ["one"]), ("copies.py", ["one-draft", "one-final"])]
 )
@@ -177,7 +178,6 @@ def first_roster(namespace: str) -> dict[str, Any]:
     return crew
 
 
-@pytest.mark.long(in_ci=[0])
 def test_the_tutorial_makes_a_controller_that_does_what_the_page_says(
     api: Api, kubectl: Callable[..., str], place: str, start: Start, programs: Path
 ) -> None:
@@ -210,7 +210,6 @@ def test_the_tutorial_makes_a_controller_that_does_what_the_page_says(
         eventually(lambda: api.get("example.com/v1", "Roster", "crew", place)["status"]["members"] == 1)
 
 
-@pytest.mark.long
 def test_the_tutorials_operator_needs_only_the_rights_of_its_manifests(own_control_plane, tmp_path: Path) -> None:
     enforcing = ["--enable-admission-plugins=OwnerReferencesPermissionEnforcement"]
     plane = own_control_plane(crds=(), audit=False, controller_manager=False, apiserver_arguments=enforcing)
@@ -246,7 +245,6 @@ def test_every_example_is_tested_and_short() -> None:
     assert [f.name for f in files if len(f.read_text().splitlines()) > longest.get(f.name, 120)] == []
 
 
-@pytest.mark.long
 def test_owned_objects_come_back_and_go_with_the_size(api: Api, place: str, start: Start, programs: Path) -> None:
     def ships() -> set[str]:
         found = api.list("v1", "ConfigMap", place, selector="example.com/fleet=north")
@@ -265,7 +263,6 @@ def test_owned_objects_come_back_and_go_with_the_size(api: Api, place: str, star
         eventually(lambda: ships() == {"north-0"})
 
 
-@pytest.mark.long
 def test_mapped_watches_follow_both_ends_of_a_reference(api: Api, place: str, start: Start, programs: Path) -> None:
     refers = {"annotations": {"example.com/template": "hello"}}
     for name in ("world", "moon"):
@@ -282,7 +279,6 @@ def test_mapped_watches_follow_both_ends_of_a_reference(api: Api, place: str, st
     eventually(lambda: data_of(api, place, "world") == {"who": "sun"})
 
 
-@pytest.mark.long
 def test_dynamic_kinds_are_counted_while_they_come_and_go(api: Api, place: str, start: Start, programs: Path) -> None:
     group = f"{place}.example.com"
     with kind_of_ours(api, f"apples.{group}"), kind_of_ours(api, f"pears.{group}"):
@@ -297,7 +293,6 @@ def test_dynamic_kinds_are_counted_while_they_come_and_go(api: Api, place: str, 
         eventually(lambda: data_of(api, place, "inventory") == {"Apple": "0"}, 30)
 
 
-@pytest.mark.long
 def test_periodic_work_is_done_when_it_is_due_and_not_before(
     api: Api, place: str, start: Start, programs: Path
 ) -> None:
@@ -322,7 +317,6 @@ def test_periodic_work_is_done_when_it_is_due_and_not_before(
     assert len([line for line in program.lines if "it must be a number of seconds" in line]) == 1
 
 
-@pytest.mark.long
 def test_leader_only_work_is_taken_over_without_counting_twice(
     api: Api, place: str, start: Start, programs: Path
 ) -> None:

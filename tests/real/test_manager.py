@@ -30,7 +30,7 @@ ELECTION = ("--enable-leader-election", "--lease-duration-secs", str(LEASE_SECON
             "--lease-retry-period-secs", "0.5")  # fmt: skip
 WRITES = ("create", "update", "patch", "delete", "deletecollection")
 
-pytestmark = pytest.mark.first
+pytestmark = [pytest.mark.long, pytest.mark.first]
 
 Start = Callable[..., ControlPlane]
 
@@ -97,7 +97,6 @@ def test_one_leads_the_other_stands_by_ready_and_takes_over_from_a_stopped_and_f
     assert not refused, "the shipped rights are enough for the Lease"
 
 
-@pytest.mark.long
 def test_a_leader_that_the_server_does_not_answer_stops_working_and_works_again_afterwards(
     plane: ControlPlane,
 ) -> None:
@@ -112,7 +111,6 @@ def test_a_leader_that_the_server_does_not_answer_stops_working_and_works_again_
         assert process.exit_code is None
 
 
-@pytest.mark.long
 @pytest.mark.parametrize("number", [signal.SIGTERM, signal.SIGINT])
 def test_a_stop_with_the_server_away_ends_well_within_the_grace_period(plane: ControlPlane, number: int) -> None:
     with leader(plane, "pod-1") as process:
@@ -128,7 +126,6 @@ def test_a_stop_with_the_server_away_ends_well_within_the_grace_period(plane: Co
             plane.restart_apiserver()
 
 
-@pytest.mark.long
 def test_a_lease_shared_by_mistake_ends_the_second_deployment_with_exit_code_2(plane: ControlPlane) -> None:
     with leader(plane, "pod-1", "--controllers", "scheduledmachine") as first:
         other = candidate(plane, "pod-2", "--controllers", "timebasedspotschedule", "--lease-name", "5spot-leader")
@@ -142,7 +139,6 @@ def test_a_lease_shared_by_mistake_ends_the_second_deployment_with_exit_code_2(p
         assert leads(first)
 
 
-@pytest.mark.long
 @pytest.mark.contract("B8.1")
 def test_a_dry_run_decides_and_writes_nothing(plane: ControlPlane) -> None:
     namespace = make_namespace(plane.api, "dry")
@@ -163,7 +159,6 @@ def test_a_dry_run_decides_and_writes_nothing(plane: ControlPlane) -> None:
     assert not select(writes, user=MANAGER_USER)
 
 
-@pytest.mark.long
 def test_on_uvloop_it_works_over_a_restart_of_the_server_and_stops_in_order(plane: ControlPlane) -> None:
     namespace = make_namespace(plane.api, "uvloop")
     always = {"daysOfWeek": ["mon-sun"], "hoursOfDay": ["0-23"]}
@@ -182,7 +177,6 @@ def test_on_uvloop_it_works_over_a_restart_of_the_server_and_stops_in_order(plan
     assert holder(plane) == ""
 
 
-@pytest.mark.long
 def test_without_its_definitions_the_manager_waits_says_so_and_begins_when_they_come(
     own_control_plane: Start, tmp_path: Path
 ) -> None:

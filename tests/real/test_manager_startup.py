@@ -23,7 +23,7 @@ from support.machines import machine, schedule
 from support.manager import Ended, PodProcess, begun, mount_service_account, run_manager
 from support.rig import Rig
 
-pytestmark = pytest.mark.first
+pytestmark = [pytest.mark.long, pytest.mark.first]
 
 SECRET = "s3cr3t-of-somebody"
 ALWAYS = {"daysOfWeek": ["mon-sun"], "hoursOfDay": ["0-23"]}
@@ -73,7 +73,6 @@ def test_a_kubeconfig_that_is_missing(tmp_path: Path) -> None:
     complains(run_manager(tmp_path), "no kubeconfig", "KUBECONFIG is not set", str(usual))
 
 
-@pytest.mark.long(in_ci=[0])
 @pytest.mark.parametrize(
     ("content", "cause"),
     [
@@ -133,7 +132,6 @@ def test_a_server_that_never_answers(silent: int, tmp_path: Path) -> None:
     assert time.monotonic() - begun < 40 * wait.slowdown()
 
 
-@pytest.mark.long
 def test_in_a_cluster_the_manager_waits_for_its_server_and_says_so(
     own_control_plane: Callable[..., ControlPlane], tmp_path: Path
 ) -> None:
@@ -189,7 +187,6 @@ def works(plane: ControlPlane, namespace: str = "default") -> None:
 DISABLED = {"spec": {"enabled": False}}
 
 
-@pytest.mark.long
 def test_without_its_crds_the_manager_waits_and_says_so_and_works_once_they_are_installed(
     own_control_plane: Callable[..., ControlPlane],
 ) -> None:

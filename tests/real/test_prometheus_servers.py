@@ -20,7 +20,7 @@ from harness.prometheus import prometheus_server
 from harness.victoriametrics import victoriametrics_server
 from support import eventually
 
-pytestmark = pytest.mark.contract("C5")
+pytestmark = [pytest.mark.long, pytest.mark.contract("C5")]
 
 
 def read(endpoint, expression, max_age=None):
@@ -63,7 +63,6 @@ def server(request):
         yield endpoint, looks_back
 
 
-@pytest.mark.long
 def test_a_selector_and_its_sum_agree_on_which_samples_are_fresh(server):
     endpoint, looks_back = server
     assert read(endpoint, "old") is read(endpoint, "sum(old)") is None

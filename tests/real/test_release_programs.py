@@ -19,6 +19,8 @@ from controlplane import ControlPlane
 from harness import ManagerProcess
 from support import eventually
 
+pytestmark = pytest.mark.long
+
 OPTIONS = "-v --rootdir=. -p no:cacheprovider -o asyncio_mode=auto -o asyncio_default_fixture_loop_scope=function"
 GENERATED_AGAIN = "test_the_definition_is_that_of_the_model"
 """Its purpose is to fail until `fivespot crds` has been run again, as its message says."""
@@ -43,7 +45,6 @@ def test_the_tests_of_a_generated_provider_pass(own_control_plane, tmp_path: Pat
     assert passed == {str(file.relative_to(folder)) for file in folder.glob("provider/tests/test_*.py")}, done.stdout
 
 
-@pytest.mark.long
 def test_a_generated_provider_runs_with_the_definition_and_rights_of_its_release(
     own_control_plane, tmp_path: Path
 ) -> None:

@@ -7,10 +7,14 @@ import ssl
 from collections.abc import Callable
 from pathlib import Path
 
+import pytest
+
 from controlplane import ControlPlane
 from controlplane.audit import select
 from harness import MANAGER_USER, SYSTEM_NAMESPACE, ManagerProcess, install
 from support import eventually
+
+pytestmark = pytest.mark.long
 
 MANIFESTS = Path(__file__).resolve().parents[2] / "manifests"
 RBAC = "rbac.authorization.k8s.io"

@@ -18,7 +18,6 @@ from . import (
     GoUnavailable,
     build,
     build_cluster_api,
-    build_clusterctl,
     build_go_program,
     cluster_api_crds,
     cluster_api_version,
@@ -76,7 +75,6 @@ def _build(version: str) -> None:
     cluster_api_crds()
     kueue_crds()
     build_cluster_api()
-    build_clusterctl()
     if on_newest_kubernetes():
         # These link the libraries of that release, most of which its own build has compiled.
         build_go_program()

@@ -17,7 +17,7 @@ from support.doc_pages import Walkthrough, read_page
 from support.environment import POLL
 from support.transcript import DOCS, shell, shell_environment
 
-pytestmark = pytest.mark.contract("E1", "E10")
+pytestmark = [pytest.mark.long, pytest.mark.contract("E1", "E10")]
 
 PAGE = DOCS / "guides/scale-a-pool.md"
 FLEET = ("--controllers=scheduledcapacity", "--require-admission-policy", "--enable-leader-election")
@@ -100,7 +100,6 @@ def management(own_environment):
         yield environment
 
 
-@pytest.mark.long
 def test_a_pool_goes_to_zero_and_comes_back_and_why_names_the_budget_in_between(management, tmp_path):
     namespace = management.namespace("pool")
     pools = Resource("cluster.x-k8s.io", "v1beta2", "machinedeployments", "MachineDeployment")
@@ -155,7 +154,6 @@ def test_a_pool_of_a_cluster_class_is_handed_over_with_its_machines(management, 
     reader.wait_for(3, "Active")
 
 
-@pytest.mark.long
 @pytest.mark.contract("E14", "E15")
 def test_a_pool_of_a_cluster_class_has_three_sizes_and_an_override_and_why_names_what_blocks_it(management, tmp_path):
     api, namespace = management.api, management.namespace("peaks", cluster=None)

@@ -20,6 +20,8 @@ from support.machines import MACHINE
 from support.moves import CRD, MOVABLE, as_clusterctl_installs, back_up, move, written
 from support.rig import Rig
 
+pytestmark = pytest.mark.long
+
 SET = ("5spot.finos.org/v1alpha1", names.SET_KIND)
 POOL = (VM_POOLS.api_version, VM_POOLS.kind)
 FLEET = ("--controllers=scheduledmachineset,scheduledcapacity", "--require-admission-policy")

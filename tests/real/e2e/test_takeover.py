@@ -25,6 +25,8 @@ from support.rig import MACHINES
 from support.sandbox import shell_in
 from support.transcript import replay_section, shell
 
+pytestmark = pytest.mark.long
+
 PAGE = MANIFESTS.parent / "docs" / "guides" / "migrating-from-5-spot.md"
 ALWAYS = {"daysOfWeek": ["mon-sun"], "hoursOfDay": ["0-23"]}
 WINDOWS = {"windows": [{"days": ["mon-sun"], "start": "00:00", "end": "24:00"}]}
@@ -162,7 +164,6 @@ def test_the_take_over_and_the_way_back_keep_every_machine(reader: Reader) -> No
     assert not select(reader.plane.audit(), verbs=("delete",), namespace=namespace)
 
 
-@pytest.mark.long
 def test_a_wrong_image_leaves_5_spot_at_work_and_the_second_attempt_leaves_nothing_of_it(reader: Reader) -> None:
     kustomization = reader.folder / "kustomization.yaml"
     right = kustomization.read_text()
@@ -187,7 +188,6 @@ def test_a_wrong_image_leaves_5_spot_at_work_and_the_second_attempt_leaves_nothi
     assert reader.at_work() == OURS
 
 
-@pytest.mark.long
 def test_doctor_finds_what_makes_a_take_over_unsafe(
     own_control_plane: Callable[..., ControlPlane], tmp_path: Path
 ) -> None:

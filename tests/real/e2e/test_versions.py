@@ -9,6 +9,8 @@ from harness import MANAGER_USER
 from support.environment import Environment
 from support.rig import Rig
 
+pytestmark = pytest.mark.long
+
 
 @pytest.mark.contract("B2.1")
 def test_the_older_api_version_works_throughout_with_its_own_form_of_references(environment: Environment) -> None:

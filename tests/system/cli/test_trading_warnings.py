@@ -351,6 +351,7 @@ def edited(schedule, **spec):
     return {**schedule, "spec": {**schedule["spec"], **spec}}
 
 
+@pytest.mark.long
 @pytest.mark.contract("C6.5")
 def test_a_diff_shows_what_an_edit_lends_also_above_the_edited_schedule(open_floor, tmp_path):
     objects, rig = example(), open_floor(EVENING)

@@ -58,7 +58,7 @@ Times are in Europe/Berlin.
 """
 
 
-@pytest.mark.long
+@pytest.mark.long(in_ci=[0])
 @pytest.mark.contract("B4.12")
 @pytest.mark.parametrize("off_from", ["06:00", "06:05"])
 def test_of_forty_desks_the_one_that_may_run_jobs_comes_before_thirty_that_are_off(lab, off_from):

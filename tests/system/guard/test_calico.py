@@ -122,6 +122,7 @@ def test_the_token_goes_even_if_the_agent_never_started(server):
     assert not server.has(TOKEN)
 
 
+@pytest.mark.long(in_ci=[0, -1])
 @pytest.mark.parametrize(
     "step", [("ip", ""), ("ip", "link delete"), ("ip", "route delete"), ("ip6*-restore", ""), ("*-save", "")], ids=str
 )

@@ -19,6 +19,8 @@ from support import eventually
 from support.fleet import add_machine, add_switch
 from support.rig import one_machine
 
+pytestmark = pytest.mark.long
+
 
 async def metrics_of_two_late_machines() -> bytes:
     async with EmbeddedCluster() as cluster, one_machine(cluster) as rig:

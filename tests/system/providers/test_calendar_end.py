@@ -83,6 +83,7 @@ async def test_each_schedule_foretells_the_verdict_that_it_keeps(schedules):
                 assert ("calendarEnd" in status, warning(status)) == (False, None)
 
 
+@pytest.mark.long
 async def test_a_lent_machine_is_warned_once_and_given_back_with_sessions(schedules, monkeypatch):
     monkeypatch.setattr(Catalog, "get", lambda catalog, code: SETTINGS.exchanges.mounted[code])
     cluster, key = schedules.cluster, Key("default", "web")

@@ -188,6 +188,7 @@ def test_hosts_of_one_name_in_two_sets_are_both_prepared(checkout):
     assert [server.path(RECORD).exists() for server in servers] == [True, True]
 
 
+@pytest.mark.long
 def test_the_guide_prepares_all_servers_with_one_command_and_upgrades_one_first(checkout):
     servers = [checkout.list_host() for _ in range(2)]
     settings = (checkout.home / "preparation.yaml").read_text()

@@ -94,6 +94,7 @@ async def test_a_closure_that_is_announced_at_night_extends_the_lending():
     assert (floor.messages, floor.warnings) == ([], set())
 
 
+@pytest.mark.long
 async def test_a_late_session_keeps_the_rack_on_the_floor_from_the_morning_on(monkeypatch):
     slow_down_timers(monkeypatch)
     async with trading_floor("2027-02-11 12:00", example()) as floor:

@@ -216,7 +216,7 @@ async def test_a_market_that_fails_to_open_does_not_lend_again_after_the_margin(
         assert (status["active"], status["lastTransitionTime"]) == (False, at("07:45"))
 
 
-@pytest.mark.long(in_ci=[0])
+@pytest.mark.long
 @pytest.mark.parametrize("exchange", ["XNYS", "XLON", "XHKG"])
 def test_every_session_of_a_year_has_the_margin_directly_nested_and_mirrored(tmp_path, exchange):
     source = body("CapitalMarketsSchedule", "market", {"exchange": exchange, "breaks": "GiveBack"})
