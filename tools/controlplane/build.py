@@ -30,6 +30,10 @@ from .versions import ETCD, NEWEST_KUBERNETES, cache_root, envtest_assets, kuber
 # Required by Kubernetes 1.37, and sufficient for older releases.
 MINIMUM_GO = (1, 26)
 
+UNOPTIMIZED = ("-gcflags=all=-dwarf=false -N -l", "-gcflags=std=-dwarf=false")
+"""Flags for a program that takes far longer to compile than it ever computes. The standard library keeps the flags of
+the other builds, which share it."""
+
 Say = Callable[[str], None]
 
 _CONTROL_PLANE = ("kube-apiserver", "kube-controller-manager", "kubectl")

@@ -16,7 +16,18 @@ from typing import Any
 
 import yaml
 
-from .build import MINIMUM_GO, BuildFailed, Say, build_once, copy_module, download, locked, run_go, say_to_stderr
+from .build import (
+    MINIMUM_GO,
+    UNOPTIMIZED,
+    BuildFailed,
+    Say,
+    build_once,
+    copy_module,
+    download,
+    locked,
+    run_go,
+    say_to_stderr,
+)
 from .gotool import find_go
 from .versions import cache_root, cluster_api_dir, cluster_api_version
 
@@ -146,7 +157,7 @@ def _build(version: str, component: Component, binary: Path, say: Say) -> None:
         _replace_api(go, source, version)
         fresh = Path(scratch) / f"{component.name}.new"
         package = f"./{main.parent.relative_to(source)}"
-        flags = ["-trimpath", "-ldflags", linker_flags(version)]
+        flags = [*UNOPTIMIZED, "-trimpath", "-ldflags", linker_flags(version)]
         run_go([str(go), "build", *flags, "-o", str(fresh), package], cwd=source)
         fresh.replace(binary)
 

@@ -8,7 +8,7 @@ import tempfile
 from functools import partial
 from pathlib import Path
 
-from .build import MINIMUM_GO, Say, build_once, run_go, say_to_stderr
+from .build import MINIMUM_GO, UNOPTIMIZED, Say, build_once, run_go, say_to_stderr
 from .clusterapi import linker_flags, replaces_api
 from .gotool import find_go
 from .versions import cluster_api_dir, cluster_api_version
@@ -44,7 +44,7 @@ def _build(version: str, binary: Path, say: Say) -> None:
             lines.append(f"replace {_MODULE}/api => {_MODULE}/api v{version}")
         (Path(scratch) / "go.mod").write_text("\n\n".join(lines) + "\n")
         fresh = Path(scratch) / "clusterctl.new"
-        flags = ["-mod=mod", "-trimpath", "-ldflags", linker_flags(version)]
+        flags = [*UNOPTIMIZED, "-mod=mod", "-trimpath", "-ldflags", linker_flags(version)]
         run_go([str(go), "build", *flags, "-o", str(fresh), f"{_MODULE}/cmd/clusterctl"], cwd=Path(scratch))
         fresh.replace(binary)
 

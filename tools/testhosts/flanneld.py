@@ -7,7 +7,7 @@ import tempfile
 from functools import partial
 from pathlib import Path
 
-from controlplane.build import MINIMUM_GO, Say, build_once, copy_module, download, run_go, say_to_stderr
+from controlplane.build import MINIMUM_GO, UNOPTIMIZED, Say, build_once, copy_module, download, run_go, say_to_stderr
 from controlplane.gotool import find_go
 from controlplane.versions import cache_root
 
@@ -36,5 +36,6 @@ def _build(binary: Path, say: Say) -> None:
         main = source / "main.go"
         main.write_text(_UNUSED_BACKENDS.sub("", main.read_text()))
         fresh = Path(scratch) / binary.name
-        run_go([str(go), "build", "-mod=readonly", "-trimpath", "-ldflags=-s -w", "-o", str(fresh), "."], cwd=source)
+        flags = [*UNOPTIMIZED, "-mod=readonly", "-trimpath", "-ldflags=-s -w"]
+        run_go([str(go), "build", *flags, "-o", str(fresh), "."], cwd=source)
         fresh.replace(binary)
