@@ -62,7 +62,7 @@ test *ARGS:
 test-system *ARGS: build-controlplane
     @{{ just }} _tests {{ system_jobs }} tests/system "$@"
 
-# tests/real, tests/hosts and tests/browser: real programs, in about a quarter of an hour once built; arguments go to pytest
+# tests/real, tests/hosts and tests/browser: real programs, in about 20 minutes once built; arguments go to pytest
 test-real *ARGS: build-controlplane
     @{{ just }} _tests {{ real_jobs }} "tests/real tests/hosts tests/browser" "$@"
 
