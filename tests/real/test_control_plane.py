@@ -1,4 +1,4 @@
-"""The control plane that the other server tests stand on."""
+"""The control plane that the other tests here stand on."""
 
 from __future__ import annotations
 

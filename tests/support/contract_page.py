@@ -64,14 +64,20 @@ def _rules_below(node: ast.Module | ast.ClassDef, marks: list[ast.expr]) -> Iter
         own = [*marks, *getattr(child, "decorator_list", ())]
         if isinstance(child, ast.ClassDef):
             yield from _rules_below(child, own)
-        elif getattr(child, "name", "").startswith("test_") and "long" not in map(_marker, own):
+        elif getattr(child, "name", "").startswith("test_") and _has_case_in_ci(marks, child.decorator_list):
             for mark in own:
-                if isinstance(mark, ast.Call) and _marker(mark.func) == "contract":
+                if _marker(mark) == "contract":
                     yield from map(ast.literal_eval, mark.args)
 
 
+def _has_case_in_ci(inherited: list[ast.expr], decorators: list[ast.expr]) -> bool:
+    """``in_ci`` counts only on the function itself."""
+    without_cases = (mark for mark in decorators if not getattr(mark, "keywords", ()))
+    return "long" not in map(_marker, [*inherited, *without_cases])
+
+
 def _marker(node: ast.expr) -> str | None:
-    return node.attr if isinstance(node, ast.Attribute) else None
+    return getattr(node.func if isinstance(node, ast.Call) else node, "attr", None)
 
 
 def planned_summary(rows: Mapping[str, Row]) -> str:

@@ -53,9 +53,17 @@ class Tiers:
         config.hook.pytest_deselected(items=list(left_out))
         items[:] = sorted((item for item in items if item not in left_out), key=_rank)
 
+    def pytest_sessionfinish(self, session: pytest.Session) -> None:
+        getattr(session.config, "workeroutput", {})["left_out"] = self._left_out
+
+    @pytest.hookimpl(optionalhook=True)
+    def pytest_testnodedown(self, node) -> None:
+        """Take the count from a worker of xdist, whose main process collects nothing."""
+        self._left_out = getattr(node, "workeroutput", {}).get("left_out", self._left_out)
+
     def pytest_terminal_summary(self, terminalreporter: pytest.TerminalReporter) -> None:
         if self._left_out:
-            terminalreporter.write_line(f"{self._left_out} tests are left to --long")
+            terminalreporter.write_line(f"long cases that only --long runs: {self._left_out}")
 
 
 def _rank(item: pytest.Item) -> tuple[bool, ...]:

@@ -64,6 +64,10 @@ def test_long_cases_run_only_on_request(tmp_path, arguments, passed):
     assert re.findall(r"::test_(\S+) PASSED", run(tmp_path, CASES, *arguments).stdout) == passed.split()
 
 
+def test_a_run_with_workers_says_that_it_left_cases_out(tmp_path):
+    assert "only --long runs: 3" in run(tmp_path, CASES, "-p", "xdist.plugin", "-n", "1").stdout
+
+
 def test_a_childs_time_counts_and_an_exceeded_budget_fails_nothing(tmp_path):
     done = run(tmp_path, BUSY_CHILD)
     scale = float(re.search(r"multiplied by ([\d.]+)", done.stdout)[1])

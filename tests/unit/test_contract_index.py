@@ -34,6 +34,7 @@ def test_every_rule_has_a_test_in_ci_or_is_planned() -> None:
         ("@pytest.mark.long(in_ci=[0])\n@pytest.mark.contract('A1')\ndef test_a(): ...", {"A1"}),
         ("@pytest.mark.long\n@pytest.mark.contract('A1')\ndef test_a(): ...", set()),
         ("pytestmark = [pytest.mark.long, pytest.mark.contract('A1')]\ndef test_a(): ...", set()),
+        ("pytestmark = [pytest.mark.long(in_ci=[0]), pytest.mark.contract('A1')]\ndef test_a(): ...", set()),
         ("pytestmark = pytest.mark.contract('A1')\ndef helper(): ...", set()),
     ],
 )

@@ -49,6 +49,8 @@ def pytest_runtestloop(session: pytest.Session) -> bool:
     config = session.config
     if session.testsfailed:
         raise session.Interrupted("the tests cannot be collected")
+    if not session.items:
+        raise pytest.UsageError("no test is selected; name the tests of the mutated file, or add --long")
     config.option.tbstyle = "no"
     mutants = _chosen_mutants(config)
     trial = _Trial(session.items, {mutant.function.file for mutant in mutants})
@@ -71,6 +73,8 @@ def _chosen_mutants(config: pytest.Config) -> list[Mutant]:
     mutants = []
     for target in config.getoption("--mutate"):
         file, _, name = target.partition("::")
+        if not Path(file).is_file():
+            raise pytest.UsageError(f"--mutate names {file}, which is no file")
         found = [each for each in mutants_of(Path(file).resolve()) if name in ("", each.function.name)]
         if name and not found:
             raise pytest.UsageError(f"{file} has no mutants in a function {name}; name a method as CLASS.METHOD")

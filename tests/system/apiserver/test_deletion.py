@@ -136,7 +136,7 @@ def test_a_namespace_goes_with_what_is_in_it(target: Target) -> None:
     target.eventually(lambda: gone(target, f"{path}/configmaps/free"))
     target.eventually(lambda: "deletionTimestamp" in target.get(f"{path}/configmaps/held").ok()["metadata"])
     assert not gone(target, path)
-    # The real controller retries only after 15 seconds; test_kubectl.py checks the eventual deletion.
+    # The real controller retries only after 15 seconds; test_embedded_kubectl.py checks the eventual deletion.
     target.patch(f"{path}/configmaps/held", {"metadata": {"finalizers": None}}).ok()
     target.eventually(lambda: not target.embedded or gone(target, path))
 

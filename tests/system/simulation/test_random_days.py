@@ -1,6 +1,6 @@
 """Random days of the whole system: no invariant is violated, and each day ends in the required state.
 
-``./dev simulate`` runs more of them; ``FIVESPOT_SIMULATION_SEED=17`` runs one under a debugger.
+``./dev simulate`` runs more of them; ``FIVESPOT_SIMULATION_SEED=17`` runs one hostile day under a debugger.
 """
 
 from __future__ import annotations

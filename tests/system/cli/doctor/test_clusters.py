@@ -1,4 +1,4 @@
-"""``fivespot doctor`` on a Cluster's credential and conditions. ``e2e/test_real_mistakes.py`` follows the remedies."""
+"""``fivespot doctor`` on a Cluster's credential and conditions. ``hosts/test_mistakes.py`` follows the remedies."""
 
 import json
 from datetime import datetime, timedelta

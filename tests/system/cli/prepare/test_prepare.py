@@ -1,4 +1,4 @@
-"""Which servers and which key ``fivespot prepare`` gives the playbook. tests/unit/servers runs the real Ansible."""
+"""Which servers and which key ``fivespot prepare`` gives the playbook. tests/system/servers runs the real Ansible."""
 
 import base64
 import json
