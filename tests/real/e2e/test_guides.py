@@ -40,6 +40,7 @@ def follow(page: str, environment: Environment, namespace: str) -> None:
     environment.delete_namespace(namespace)
 
 
+@pytest.mark.long
 def test_a_machine_goes_and_comes_back_and_both_are_timed(environment: Environment) -> None:
     before = environment.manager.metrics()
     follow("develop/test-rigs.md", environment, sandbox(environment))

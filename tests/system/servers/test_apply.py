@@ -212,6 +212,7 @@ def test_the_host_id_is_recorded_replaced_and_kept_if_it_is_left_out(server):
         assert server.read(f"{RECORD}/host-id") == f"{recorded}\n"
 
 
+@pytest.mark.long
 def test_the_packed_script_does_what_its_folder_does(new_server, tmp_path):
     servers = new_server(), new_server()
     servers[1].script = tmp_path / "packed"

@@ -9,6 +9,8 @@ import pytest
 from .server import HOME, RECORD
 
 WORKSTATION = "--workstation=ana"
+pytestmark = pytest.mark.long
+
 STRIDE = 10
 """Each test takes every tenth moment, from another first one."""
 FIRST_MOMENTS = range(STRIDE)
@@ -32,7 +34,6 @@ def killed_servers(new_server, first, command, prepare=lambda _: None):
         yield server
 
 
-@pytest.mark.long
 @pytest.mark.parametrize("first", FIRST_MOMENTS)
 def test_apply_is_completed_and_its_record_is_whole(new_server, first):
     whole = new_server()
@@ -46,7 +47,6 @@ def test_apply_is_completed_and_its_record_is_whole(new_server, first):
         assert server.state("/etc", "/home", HOME) == before
 
 
-@pytest.mark.long(in_ci=[0])
 @pytest.mark.parametrize("first", FIRST_MOMENTS)
 def test_half_an_apply_is_undone(new_server, first):
     before = new_server().state("/etc", "/home", HOME, "/opt", "/run/active")
@@ -55,7 +55,6 @@ def test_half_an_apply_is_undone(new_server, first):
         assert server.state("/etc", "/home", HOME, "/opt", "/run/active") == before
 
 
-@pytest.mark.long
 @pytest.mark.parametrize("first", FIRST_MOMENTS)
 def test_undo_is_completed_also_if_it_migrates_the_record(new_server, first):
     whole = new_server()

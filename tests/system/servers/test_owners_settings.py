@@ -227,7 +227,7 @@ def test_a_gpu_that_systemd_knows_of_outlasts_a_reload(server):
     server.succeed("check")
 
 
-@pytest.mark.long(in_ci=[0])
+@pytest.mark.long
 @pytest.mark.parametrize("held", ["nfs-common", "libnfs"])
 def test_a_hold_of_the_owners_is_named_and_lasts(server, held):
     server.install(Package("libnfs"))

@@ -89,6 +89,7 @@ def request(folder: Path, path: str, body: dict | None = None) -> dict:
         return {}
 
 
+@pytest.mark.long(in_ci=[0, -1])
 @pytest.mark.parametrize(("folder", "name"), list(scripts()), indirect=["folder"], scope="module")
 def test_a_script_runs_to_its_end(folder, name):
     program = Program(folder / name, folder / f"{name}.log", kubeconfig=folder / "kubeconfig")

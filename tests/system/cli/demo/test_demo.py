@@ -154,6 +154,7 @@ def first_example(kind: str) -> dict:
     return {**found, "metadata": {"name": "example", "namespace": "default"}}
 
 
+@pytest.mark.long
 def test_the_set_of_the_tutorial_and_every_kind_of_schedule_work_in_it(tmp_path: Path) -> None:
     with demo(tmp_path, "--headless", "--speed", "600") as running:
         config = Path(read_until(running, r"export KUBECONFIG=(\S+)")[1])

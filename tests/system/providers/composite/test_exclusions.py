@@ -145,6 +145,7 @@ def test_the_timeline_has_exactly_these_changes(tmp_path, objects, expected):
     assert [each["at"] for each in found["transitions"]] == list(map(at, times))
 
 
+@pytest.mark.long(in_ci=[0, -1])
 @pytest.mark.parametrize(("objects", "expected"), CASES.values(), ids=CASES)
 async def test_the_controllers_announce_and_make_them_although_members_are_written_late(schedules, objects, expected):
     subject, (first, *times) = objects[-1], expected.split()

@@ -56,6 +56,7 @@ async def assert_slowed(cluster, runs, written, early=45, late=21):
     assert any(written in note for note in await event_notes(cluster.client, "HotLoop"))
 
 
+@pytest.mark.long(in_ci=[0, -1])
 @pytest.mark.parametrize(
     ("work", "written"),
     [(read_and_write, "default/a (data.run)"), (write_and_fail, "data.run"), (replace_child, "ConfigMap default/a-")],
@@ -127,6 +128,7 @@ async def test_a_renewed_timestamp_waits_for_the_interval(cluster) -> None:
     assert not await event_notes(cluster.client, "HotLoop")
 
 
+@pytest.mark.long(in_ci=[0, -1])
 @pytest.mark.parametrize(
     ("steps", "requeue_after", "seconds"), [(15, 600, 2), (30, None, 30), (150, None, 420), (80, 0, 5)]
 )

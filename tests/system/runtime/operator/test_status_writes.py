@@ -283,6 +283,7 @@ class PlainNote(msgspec.Struct):
     status: PlainStatus = msgspec.field(default_factory=PlainStatus)
 
 
+@pytest.mark.long(in_ci=[0])
 @pytest.mark.parametrize("ending", ["None", "bug"])
 @pytest.mark.parametrize("model", [dict, PlainNote])
 async def test_what_was_assigned_is_written_for_a_model_without_ready(cluster, model, ending) -> None:

@@ -29,6 +29,7 @@ class StallingLoop(VirtualTimeLoop):
         return super().time() + self._stalled
 
 
+@pytest.mark.long(in_ci=[0, -1])
 @pytest.mark.contract("B5.5")
 @pytest.mark.parametrize("after", ["nothing", "a request", "a timer"])
 @pytest.mark.parametrize(("seconds", "controllers"), [(1.25, 1), (4, 1), (2.5, 5)])
