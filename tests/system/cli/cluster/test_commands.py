@@ -143,7 +143,8 @@ def test_a_watch_prints_changes_only_and_outlives_a_deletion(rig: Rig) -> None:
     assert len(shown) == 1
     rig.of(SWITCHES, "hours").edit(enabled=False)
     rig.wait(15)
-    assert shown[-1].startswith(f"{rig.namespace}/web is {Word.BACK} ")
+    # Whether the answer already dates the return depends on the clock, which the module's tests share.
+    assert shown[-1].startswith(tuple(f"{rig.namespace}/web {verb} {Word.BACK} " for verb in ("is", "has been")))
     rig.delete()
     rig.wait(70)
     assert sum("there is no ScheduledMachine web" in line for line in shown) == 1
