@@ -5,7 +5,7 @@ from support.cpu_budgets import BUDGETS, budget_folder
 
 
 def test_the_budgets_add_up_to_their_fixed_sum():
-    assert sum(BUDGETS.values()) == 5158
+    assert sum(BUDGETS.values()) == 5567
 
 
 def test_every_test_of_ci_counts_towards_a_budget_and_every_budget_has_tests():
