@@ -1,7 +1,7 @@
 """Package metadata that depends on where the repository is published.
 
 Set ``FIVESPOT_SOURCE_URL`` to the address under which the files of the release can be browsed, such as
-``https://github.com/OWNER/fivespot/blob/v0.12.0``. The project's URLs and the README's links then point there.
+``https://github.com/OWNER/fivespot/blob/v0.13.0``. The project's URLs and the README's links then point there.
 Without it, relative links become plain text, because they would be broken on the page of a package index.
 """
 

@@ -47,7 +47,7 @@ spec:
       - {operator: Exists}
       containers:
       - name: agent
-        image: fivespot:0.12.0
+        image: fivespot:0.13.0
         imagePullPolicy: IfNotPresent
         command: [fivespot]
         args: [agent, --health-port=8081]

@@ -56,7 +56,7 @@ spec:
               app.kubernetes.io/component: controller
       containers:
         - name: manager
-          image: fivespot:0.12.0
+          image: fivespot:0.13.0
           imagePullPolicy: IfNotPresent
           command: [fivespot]
           args: [manager, --enable-leader-election, --require-admission-policy, --metrics-secure]

@@ -58,7 +58,7 @@ spec:
           matchLabels: {app.kubernetes.io/component: messages, app.kubernetes.io/name: fivespot}
       containers:
       - name: manager
-        image: fivespot:0.12.0
+        image: fivespot:0.13.0
         imagePullPolicy: IfNotPresent
         command: [fivespot]
         args: [manager, --enable-leader-election, --lease-name=5spot-messages-leader, --controllers=messages, --metrics-secure,

@@ -39,7 +39,7 @@ spec:
           matchLabels: {app.kubernetes.io/component: controller, app.kubernetes.io/name: fivespot}
       containers:
       - name: manager
-        image: fivespot:0.12.0
+        image: fivespot:0.13.0
         imagePullPolicy: IfNotPresent
         command: [fivespot]
         args: [manager, --enable-leader-election, --controllers=scheduledmachine, --require-admission-policy, --metrics-secure]
@@ -132,7 +132,7 @@ spec:
           matchLabels: {app.kubernetes.io/component: fleet, app.kubernetes.io/name: fivespot}
       containers:
       - name: manager
-        image: fivespot:0.12.0
+        image: fivespot:0.13.0
         imagePullPolicy: IfNotPresent
         command: [fivespot]
         args: [manager, --enable-leader-election, --lease-name=5spot-fleet-leader, '--controllers=scheduledcapacity,scheduledmachineset',
@@ -226,7 +226,7 @@ spec:
           matchLabels: {app.kubernetes.io/component: providers, app.kubernetes.io/name: fivespot}
       containers:
       - name: manager
-        image: fivespot:0.12.0
+        image: fivespot:0.13.0
         imagePullPolicy: IfNotPresent
         command: [fivespot]
         args: [manager, --enable-leader-election, --lease-name=5spot-providers-leader, '--controllers=capitalmarketsschedule,changefreezeschedule,compositeschedule,manualschedule,mirroredschedule,prometheusschedule,timebasedspotschedule',

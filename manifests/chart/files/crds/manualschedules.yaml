@@ -7,7 +7,7 @@ metadata:
     clusterctl.cluster.x-k8s.io: ''
     clusterctl.cluster.x-k8s.io/move: ''
   annotations:
-    5spot.finos.org/release: 0.12.0
+    5spot.finos.org/release: 0.13.0
 spec:
   group: spotschedules.5spot.finos.org
   scope: Namespaced
