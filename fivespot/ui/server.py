@@ -27,7 +27,6 @@ from .definitions import Definitions
 from .detail import MachineDetail
 from .feed import Feed
 from .forecaster import Forecaster
-from .leases import read_leaders
 from .pulse import Pulse
 from .sources import Sources
 from .stream import Send, ViewerStream
@@ -48,7 +47,7 @@ class UiSettings(msgspec.Struct, frozen=True, kw_only=True):
     :param providers: schedule providers in addition to the shipped ones, for forecasts.
     :param capi_version: the version of Machines that the controller is configured to use, if any.
     :param discover: the client may not watch CustomResourceDefinitions.
-    :param read_leases: the client has a user's rights, which may cover the Leases of the manager and Cluster API.
+    :param as_user: the client has a user's rights, which may cover the Leases and the Nodes.
     :param server_now: reads the API server's clock, which the page then goes by.
     :param speed: the most seconds that pass on the loop's clock in a real one.
     :param tick: waits between two updates of a stream, for about a quarter of a real second.
@@ -65,7 +64,7 @@ class UiSettings(msgspec.Struct, frozen=True, kw_only=True):
     provider_settings: ProviderSettings | None = None
     capi_version: str | None = None
     discover: bool = False
-    read_leases: bool = False
+    as_user: bool = False
     server_now: Callable[[], Awaitable[datetime]] | None = None
     speed: float = 1.0
     tick: Callable[[], Awaitable[object]] = partial(asyncio.sleep, 0.25)
@@ -89,8 +88,8 @@ class WebUi:
         definitions = Definitions(cache, client, discover=settings.discover)
         self._pulse = Pulse(client, settings.server_now, settings.speed)
         self._forecaster = Forecaster(self._feed, self._pulse, offload, settings.providers, settings.provider_settings)
-        leaders = partial(read_leaders, client, self._pulse) if settings.read_leases else None
-        self._sources = Sources(cache, self._pulse, definitions, self._feed, self._forecaster, leaders)
+        of_user = client if settings.as_user else None
+        self._sources = Sources(cache, self._pulse, definitions, self._feed, self._forecaster, of_user)
         self._actions = Actions(viewers, settings.act_as, self._sources.forecasts.would_lend, settings.speed)
         self._inputs = CachedInputs(cache, definitions, self._sources.schedules, settings.capi_version)
 

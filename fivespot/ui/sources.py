@@ -4,26 +4,26 @@ from __future__ import annotations
 
 import asyncio
 from collections import deque
-from collections.abc import Awaitable, Callable, Iterator
+from collections.abc import Iterator
 from contextlib import ExitStack, closing, suppress
 from functools import partial
 from typing import Final
 
 from fivespot.api import names
 from fivespot.lending import kinds
-from fivespot.runtime import Cache, Change, ChangeType, Clock, ForbiddenError, Informer, KindUnknown, Resource
+from fivespot.runtime import Cache, Change, ChangeType, Client, Clock, ForbiddenError, Informer, KindUnknown, Resource
 from fivespot.runtime.cache import InformerStatus
 from fivespot.runtime.cache.dynamic_informers import DynamicInformers, KindFacts
 from fivespot.runtime.errors import KindNotServedError, NotServedError
 from fivespot.runtime.objects import FULL, KindState, share
 from fivespot.ui.rows import STATUS_ONLY, MachineRow, Removed, lending_id, schedule_id, schedule_row
-from fivespot.views.leaders import Leaders
 
 from .definitions import Definitions
 from .feed import Feed, Scope
 from .forecaster import Forecaster
 from .lending_rows import LendingRows
 from .machine_forecasts import MachineForecasts
+from .user_reads import read_leaders, read_leftovers
 
 MACHINES: Final = kinds.MACHINES.resource.qualified
 _REVIEW_SECONDS: Final = 20.0
@@ -33,7 +33,7 @@ _REVIEW_SECONDS: Final = 20.0
 class Sources:
     """The informers behind the page. Those that a manager runs already are shared with it.
 
-    :param read_leaders: tells whether the manager and Cluster API run; None if the page may not ask.
+    :param users_client: reads the Leases and the Nodes; None if the page does not have a user's rights.
     :ivar synced: whether the feed has all machines.
     :ivar gaps: the latest times in which machines could not be watched; the last one may have no end yet.
     """
@@ -45,7 +45,7 @@ class Sources:
         definitions: Definitions,
         feed: Feed,
         forecaster: Forecaster,
-        read_leaders: Callable[[], Awaitable[Leaders]] | None,
+        users_client: Client | None,
     ) -> None:
         self._cache = cache
         self._clock = clock
@@ -54,7 +54,7 @@ class Sources:
         self._forecaster = forecaster
         self.forecasts = MachineForecasts(feed, clock)
         self.lendings = LendingRows(feed, self.forecasts, clock)
-        self._read_leaders = read_leaders
+        self._users_client = users_client
         self._review_wanted = asyncio.Event()
         self.machines: Informer
         self.schedules = DynamicInformers(self._open_schedules)
@@ -112,8 +112,9 @@ class Sources:
             self.lendings.put(kind, change.object, seen=self._clock.now())
 
     async def _review(self) -> None:
-        if self._read_leaders is not None and self._forecaster.wanted.is_set():
-            self.lendings.leaders = await self._read_leaders()
+        if (client := self._users_client) is not None and self._forecaster.wanted.is_set():
+            reads = read_leaders(client, self._clock), read_leftovers(client)
+            self.lendings.leaders, self.lendings.leftovers = await asyncio.gather(*reads)
         await self.lendings.review()
 
     def _machines_synced(self) -> None:

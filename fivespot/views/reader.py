@@ -16,6 +16,7 @@ from fivespot.runtime.client.discovery import GroupServed
 from fivespot.runtime.errors import KindNotServedError
 from fivespot.views.concurrency import map_concurrently
 from fivespot.views.leaders import Leaders
+from fivespot.views.leftover_nodes import LeftoverNodes
 from fivespot.views.opening_margin import margins
 from fivespot.views.schedule_faults import fault_below
 from fivespot.views.summaries import ScheduleSummary, summarize_schedule
@@ -35,6 +36,8 @@ class ClusterReader(Protocol):
     async def now(self) -> datetime: ...
 
     async def leaders(self, now: datetime) -> Leaders: ...
+
+    async def leftover_nodes(self, namespace: str | None) -> LeftoverNodes: ...
 
     async def schedule_kinds(self) -> Sequence[ServedKind]: ...
 

@@ -16,6 +16,7 @@ from fivespot.lending.server_view import Servers, binding_of
 from fivespot.runtime import ApiError, Key, Object
 from fivespot.views.blockers import RelatedObjects
 from fivespot.views.leaders import Leaders
+from fivespot.views.leftover_nodes import NO_LEFTOVERS, LeftoverNodes
 from fivespot.views.provider_queue import ProviderQueue
 from fivespot.views.reader import ClusterReader, schedule_state
 from fivespot.views.siblings import depends_on_siblings, sibling_handback
@@ -23,7 +24,12 @@ from fivespot.views.summaries import LendingSummary, ScheduleSummary
 
 
 def related_objects_of(
-    key: Key, schedule: ScheduleSummary | None, leaders: Leaders, servers: Servers, now: datetime
+    key: Key,
+    schedule: ScheduleSummary | None,
+    leaders: Leaders,
+    servers: Servers,
+    now: datetime,
+    leftovers: LeftoverNodes = NO_LEFTOVERS,
 ) -> RelatedObjects:
     """Return what other objects tell of a lending. Of a set or a capacity, only the schedule counts.
 
@@ -37,19 +43,23 @@ def related_objects_of(
             schedule.announced, stale, leaders, fault_below=schedule.fault_below, margin=schedule.margin
         )
     if (binding := servers.get(key)) is None:
-        return related
+        return related._replace(leftover=leftovers.of(key, None))
     server = servers.of(binding)
+    lenders = (binding, *server.siblings) if leftovers.by_machine else ()
+    left = filter(None, (leftovers.of(each.key, each.server) for each in lenders))
     return related._replace(
         duplicate=next((each.key.name for each in server.other_lenders() if each.schedule == binding.schedule), ""),
         shared=any(server.other_lenders()),
         handback=sibling_handback(binding, servers),
+        leftover=max(left, key=lambda node: node.ready, default=None),
     )
 
 
 class LendingReader:
     """Reads the related objects of lendings at one instant.
 
-    Each schedule is read once. A namespace is listed at most once, and only for a machine that lacks its server.
+    Each schedule is read once. A namespace is listed at most once, and only for a machine that lacks its server. So
+    are the Nodes.
 
     :param listed: all ScheduledMachines of the namespaces that will be asked about, if the caller has them.
     """
@@ -62,6 +72,7 @@ class LendingReader:
         self._schedules: dict[ScheduleId, ScheduleSummary | None] = {}
         self._namespaces: set[str] = set()
         self._servers = Servers()
+        self._leftovers: dict[str, LeftoverNodes] = {}
         self._add(listed)
 
     async def complete(self, lending: LendingSummary) -> LendingSummary:
@@ -76,7 +87,16 @@ class LendingReader:
         if _may_depend_on_siblings(lending):
             await self._list(lending.key.namespace)
         schedule = self._schedules[lending.schedule]
-        return related_objects_of(lending.key, schedule, self._leaders, self._servers, self._now)
+        leftovers = await self._leftovers_for(lending)
+        return related_objects_of(lending.key, schedule, self._leaders, self._servers, self._now, leftovers)
+
+    async def _leftovers_for(self, lending: LendingSummary) -> LeftoverNodes:
+        if not lending.is_vacant:
+            return NO_LEFTOVERS
+        namespace = lending.key.namespace
+        if namespace not in self._leftovers:
+            self._leftovers[namespace] = await self._reader.leftover_nodes(namespace)
+        return self._leftovers[namespace]
 
     async def _list(self, namespace: str) -> None:
         if namespace not in self._namespaces:

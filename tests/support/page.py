@@ -17,12 +17,12 @@ from fivespot.providers.registry import shipped_provider
 from fivespot.runtime import Client
 from fivespot.ui.cards import card_of
 from fivespot.ui.feed import Feed, Scope
-from fivespot.ui.leases import read_leaders
 from fivespot.ui.lending_rows import LendingRows
 from fivespot.ui.machine_forecasts import MachineForecasts
 from fivespot.ui.outlook import outlook
 from fivespot.ui.rows import Row, schedule_row
 from fivespot.ui.rows.model import CapacityRow
+from fivespot.ui.user_reads import read_leaders, read_leftovers
 from support.ui_fleet import HOURS, MANUAL
 
 _NODE = files("playwright") / "driver" / "node"
@@ -40,15 +40,16 @@ console.log(JSON.stringify({ change: rows[id].change, planned, standing: told })
 """
 
 
-async def page_rows(client: Client, namespace: str, *, read_leases: bool = False) -> dict[str, Any]:
+async def page_rows(client: Client, namespace: str, *, as_user: bool = False) -> dict[str, Any]:
     """Return the rows of machines, and of time-based and manual schedules, by id, as if the page saw each edit."""
     now = client.clock.now()
     feed = Feed()
     scope = Scope(namespace, "")
     forecasts = MachineForecasts(feed, client.clock)
     lendings = LendingRows(feed, forecasts, client.clock)
-    if read_leases:
+    if as_user:
         lendings.leaders = await read_leaders(client, client.clock)
+        lendings.leftovers = await read_leftovers(client)
     for resource in (HOURS, MANUAL):
         kind = resource.kind
         for obj in await client.list(resource, namespace):

@@ -230,7 +230,7 @@ class Site:
         An operator has the panel of HOST open, which is among the rows as "panel".
         """
         context, viewers, rows = self._fleet.context, TokenViewers("truth"), {}
-        settings = UiSettings(tick=partial(asyncio.sleep, 1), read_leases=not self.story.owner)
+        settings = UiSettings(tick=partial(asyncio.sleep, 1), as_user=not self.story.owner)
         page = WebUi(context.cache, context.client, InlineOffload(), viewers, settings)
 
         async def receive(line):

@@ -85,7 +85,7 @@ async def watching(cluster, **settings):
 
 
 async def test_a_healthy_machine_keeps_its_times_and_is_not_read_again(fivespot_cluster, monkeypatch):
-    async with watching(fivespot_cluster, read_leases=True) as watch:
+    async with watching(fivespot_cluster, as_user=True) as watch:
         readings, read = [], lending_rows.read_lending
         monkeypatch.setattr(lending_rows, "read_lending", lambda *given: readings.append(given) or read(*given))
         await asyncio.sleep(300)
@@ -111,17 +111,17 @@ async def test_an_order_that_stays_unreported_shows_that_no_manager_acts(fivespo
         assert (watch.page()["change"], watch.page()["planned"]) == (None, [])
 
 
-@pytest.mark.parametrize("read_leases", [False, True])
+@pytest.mark.parametrize("as_user", [False, True])
 @pytest.mark.parametrize(
     ("lease", "blocker"), [(MANAGER_LEASE, Blocker.MANAGER), (CLUSTER_API_LEASE, Blocker.CLUSTER_API)]
 )
-async def test_a_lapsed_lease_ends_all_promises_where_it_may_be_read(fivespot_cluster, lease, blocker, read_leases):
-    async with watching(fivespot_cluster, read_leases=read_leases) as watch:
+async def test_a_lapsed_lease_ends_all_promises_where_it_may_be_read(fivespot_cluster, lease, blocker, as_user):
+    async with watching(fivespot_cluster, as_user=as_user) as watch:
         await watch.let_lapse(lease)
-        assert watch.desk.get("blocker") == (blocker if read_leases else None)
-        assert (blocker in [each["reason"] for each in watch.detail["why"]["health"]["problems"]]) is read_leases
-        assert ("forecast" in watch.desk) is not read_leases
-        assert ("08:00" in json.dumps(watch.page()["standing"])) is not read_leases
+        assert watch.desk.get("blocker") == (blocker if as_user else None)
+        assert (blocker in [each["reason"] for each in watch.detail["why"]["health"]["problems"]]) is as_user
+        assert ("forecast" in watch.desk) is not as_user
+        assert ("08:00" in json.dumps(watch.page()["standing"])) is not as_user
 
 
 async def test_the_panel_doubts_a_server_whose_hand_back_a_sibling_has_not_confirmed(fivespot_cluster):

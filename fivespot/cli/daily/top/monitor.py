@@ -23,6 +23,7 @@ from fivespot.runtime.manager.entrypoint import stop_on_signals
 from fivespot.runtime.objects import rfc3339
 from fivespot.schedule import load_zone
 from fivespot.views.leaders import NO_LAPSE, lapsed, read_leases
+from fivespot.views.leftover_nodes import read_leftover_nodes
 from fivespot.views.wall_clock import local
 
 _FRAME: Final = 0.5
@@ -68,7 +69,7 @@ class Monitor:
             async with Cache(session.client, clock=session.client.clock, rng=system_random()) as cache:
                 informers = BoardInformers(self._board, cache, self._namespace)
                 await informers.discover(session)
-                await self._read_leases()
+                await asyncio.gather(self._read_leases(), self._read_nodes())
                 stop_on_signals(self._stop)
                 cache.spawn(self._keep_in_touch(informers), "heartbeat")
                 if self._screen:
@@ -89,6 +90,7 @@ class Monitor:
                 if beat % _BEATS_PER_DISCOVERY == 0:
                     with suppress(ApiError):
                         await informers.discover(self._session)
+                    await self._read_nodes()
             except (FivespotError, TimeoutError):
                 self._outage = self._outage or f"out of date: no answer from the API server since {self._stamp()}"
             problem = self._outage or informers.problem()
@@ -100,6 +102,11 @@ class Monitor:
         """Tell the board whether the manager or Cluster API has stopped. Only its rows show that, and lines do not."""
         if self._screen:
             self._board.leaders = lapsed(await read_leases(self._session.client), self._clock.now())
+
+    async def _read_nodes(self) -> None:
+        """Tell the board which servers run as a Node without a Machine, which also only its rows show."""
+        if self._screen:
+            self._board.leftovers = await read_leftover_nodes(self._session.client, self._namespace)
 
     async def _show(self, informers: BoardInformers) -> None:
         from fivespot.cli.shared.board.view import BoardView, Frame  # noqa: PLC0415 - lines do not need rich

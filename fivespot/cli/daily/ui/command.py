@@ -26,7 +26,7 @@ def ui(
     settings = UiSettings(
         port=port,
         port_flag="--port",
-        read_leases=True,
+        as_user=True,
         providers=load_providers(provider),
         provider_settings=ProviderSettings(exchanges=read_catalog(exchange_data)),
     )

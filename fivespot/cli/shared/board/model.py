@@ -11,6 +11,7 @@ from fivespot.lending.kinds import LENDABLE, MACHINES, LendableKind, ScheduleId
 from fivespot.lending.server_view import Servers, binding_of
 from fivespot.runtime import Change, ChangeType, Key, Resource
 from fivespot.views.leaders import NO_LAPSE
+from fivespot.views.leftover_nodes import NO_LEFTOVERS
 from fivespot.views.plain_words import plain
 from fivespot.views.pools import wanted_size
 from fivespot.views.related import related_objects_of
@@ -34,6 +35,7 @@ class Board:
     :param local: writes an instant in the zone of the board.
     :param namespaces: whether names are shown with their namespace.
     :ivar leaders: what the Leases said when they were last read.
+    :ivar leftovers: the Nodes without a Machine, when they were last read.
     """
 
     def __init__(
@@ -48,6 +50,7 @@ class Board:
         self._cluster_machines: dict[Key, ClusterMachineSummary] = {}
         self._servers = Servers()
         self.leaders = NO_LAPSE
+        self.leftovers = NO_LEFTOVERS
 
     def rows(self) -> list[LendingSummary]:
         """Return all rows as their controllers have reported them."""
@@ -58,7 +61,7 @@ class Board:
 
         def timed(row: LendingSummary) -> LendingSummary:
             schedule = self.schedules.get(row.schedule)
-            return row.at(now, related_objects_of(row.key, schedule, self.leaders, self._servers, now))
+            return row.at(now, related_objects_of(row.key, schedule, self.leaders, self._servers, now, self.leftovers))
 
         return sets_with_members([timed(row) for row in self.rows()])
 

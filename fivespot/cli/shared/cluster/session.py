@@ -21,6 +21,7 @@ from fivespot.runtime.errors import KindNotServedError, NotServedError
 from fivespot.schedule import Zone
 from fivespot.views.concurrency import map_concurrently
 from fivespot.views.leaders import Leaders, lapsed, read_leases
+from fivespot.views.leftover_nodes import LeftoverNodes, read_leftover_nodes
 from fivespot.views.wording import natural
 
 from .kinds import INSTALL, SCHEDULED_MACHINE, DiscoveredKind, schedule_kinds
@@ -61,6 +62,10 @@ class Session:
     async def leaders(self, now: datetime) -> Leaders:
         """Find out whether the manager or Cluster API has stopped, as far as the user may read their Leases."""
         return lapsed(await read_leases(self.snapshot), now)
+
+    async def leftover_nodes(self, namespace: str | None) -> LeftoverNodes:
+        """Find the Nodes that joins have left, as far as the user may list Nodes."""
+        return await read_leftover_nodes(self.snapshot, namespace)
 
     async def schedule_kinds(self) -> list[DiscoveredKind]:
         return await schedule_kinds(self.snapshot)

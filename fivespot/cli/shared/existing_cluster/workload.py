@@ -18,7 +18,8 @@ from fivespot.lending.status import items_at, text_at, value_at
 from fivespot.runtime import ConfigError, ForbiddenError, Key
 from fivespot.runtime.client.kubeconfig_context import KubeconfigContext
 from fivespot.runtime.client.proxy import is_local
-from fivespot.runtime.resources import CONFIG_MAPS, DAEMON_SETS, NAMESPACES, NODES, PODS, SECRETS
+from fivespot.runtime.resources import CONFIG_MAPS, DAEMON_SETS, NODES, PODS, SECRETS
+from fivespot.views.leftover_nodes import read_identity
 
 from .credential import PASS_KUBECONFIG, USER_ROLES, read_authority
 from .endpoint import Endpoint, parse_endpoint
@@ -49,8 +50,8 @@ class Workload:
 
 
 async def cluster_identity(session: Session) -> str:
-    """Return the uid of the namespace kube-system, which lives as long as its cluster."""
-    return (await session.snapshot.get(NAMESPACES, Key("", "kube-system"))).head.uid
+    """Return what tells the cluster of a session from every other one."""
+    return await read_identity(session.snapshot)
 
 
 async def joins_this_cluster(session: Session, cluster: Key) -> bool:

@@ -8,16 +8,17 @@ from typing import Final
 from fivespot.cli.shared.cluster.session import Session
 from fivespot.cli.shared.existing_cluster.workload import joins_this_cluster
 from fivespot.contract.guard import CLEAN_UP_COMMAND
-from fivespot.lending.child_kinds import K0S_WORKER_CONFIG, MACHINE_NAME_LABEL
+from fivespot.lending.child_kinds import K0S_WORKER_CONFIG
 from fivespot.lending.reset import SPARE_ETCD
+from fivespot.lending.servers import server_of
 from fivespot.lending.status import items_at, text_at
 from fivespot.runtime import Key, Object
 from fivespot.runtime.resources import NODES
 from fivespot.views.checks.findings import CheckResult
+from fivespot.views.leftover_nodes import LeftoverNode, left_by, machine_of
 
 from .host import Host
 
-_MACHINE_OF_NODE: Final = ("cluster.x-k8s.io/cluster-namespace", "cluster.x-k8s.io/machine")
 _RESET_K0S: Final = (
     "If that script is missing, release 0.11.0 or an earlier one has joined the server, and every join refuses it "
     "until you run sudo systemctl stop k0sworker and sudo /usr/local/bin/k0s reset there, and reboot it."
@@ -28,47 +29,32 @@ _RESET_KUBEADM: Final = f"If that script is missing, run sudo kubeadm reset {SPA
 async def check_nodes(session: Session, hosts: Sequence[Host], result: CheckResult) -> None:
     """Find hosts that k0smotron would take for one of the cluster's own nodes, which it matches by address or name."""
     lent = {obj.key for obj in await session.machines(session.namespace_flag)}
-    nodes = [node for node in await session.objects(NODES, None) if _machine_of(node) not in lent]
+    nodes = [node for node in await session.objects(NODES, None) if machine_of(node) not in lent]
     by_name = {node.key.name: node for node in nodes}
     by_address = {
         text_at(entry, "address"): node for node in nodes for entry in items_at(node.decode(), "status", "addresses")
     }
-    by_label = {_joined_as(node): node for node in nodes}
+    leftovers = {each: await session.leftover_nodes(each) for each in {host.obj.key.namespace for host in hosts}}
     listed = {host.obj.key.name for host in hosts}
     for host in hosts:
+        left = leftovers[host.obj.key.namespace].of(host.obj.key, server_of(host.spec))
+        if left is not None and left.name in by_name and not _may_have_joined_as(host, by_name[left.name]):
+            _report_leftover(host, left, result)
         # Another port may be forwarded to another server.
         node = by_address.get(text_at(host.remote, "address")) if host.remote.get("port", 22) == 22 else None
         matched_by = "name" if node is None else "address"
-        named = by_label.get(host.obj.key.name) or by_name.get(host.obj.key.name)
+        named = by_name.get(host.obj.key.name)
         cluster = Key(host.obj.key.namespace, text_at(host.spec, "clusterName"))
         if node is None and named is not None and await joins_this_cluster(session, cluster):
             node = named
-        if node is None or _may_have_joined_as(host, node):
-            continue
-        if _joined_as(node) == host.obj.key.name:
-            _report_leftover(host, node, result)
-        elif _joined_as(node) not in listed:
+        if node is not None and not _may_have_joined_as(host, node) and left_by(node) not in listed:
             _report(host, node, matched_by, result)
 
 
-def _joined_as(node: Object) -> str:
-    """Return the Machine whose join has left a Node that no Machine has taken over; "" for any other Node.
-
-    A kubelet that missed its clean-up registers again in that way, and so does one whose join was called off.
-    """
-    taken_over = _machine_of(node).name or text_at(node.decode(), "spec", "providerID")
-    return "" if taken_over else node.head.labels.get(MACHINE_NAME_LABEL, "")
-
-
-def _is_ready(node: Object) -> bool:
-    conditions = items_at(node.decode(), "status", "conditions")
-    return any(text_at(each, "type") == "Ready" and text_at(each, "status") == "True" for each in conditions)
-
-
-def _report_leftover(host: Host, node: Object, result: CheckResult) -> None:
-    key, name = host.obj.key, node.key.name
+def _report_leftover(host: Host, node: LeftoverNode, result: CheckResult) -> None:
+    key, name = host.obj.key, node.name
     reset = _RESET_K0S if host.bootstrap_kind == K0S_WORKER_CONFIG else _RESET_KUBEADM
-    if _is_ready(node):
+    if node.ready:
         result.error(
             "AlreadyANode",
             f"the server of {key} has missed a clean-up, and runs as Node {name} without a Machine",
@@ -98,10 +84,6 @@ def _report(host: Host, node: Object, matched_by: str, result: CheckResult) -> N
         )
     problem = f"{host.obj.key} has the {matched_by} of Node {node.key.name}, which a hand-back could reset or delete"
     result.error("AlreadyANode", problem, advice, f"kubectl get node {node.key.name} -o wide")
-
-
-def _machine_of(node: Object) -> Key:
-    return Key(*(node.head.annotations.get(name, "") for name in _MACHINE_OF_NODE))
 
 
 def _may_have_joined_as(host: Host, node: Object) -> bool:
