@@ -1,5 +1,5 @@
 # Why the cluster's login fails on a server that has all its changes. prepare.yaml prints the first entry that has a sign
-# in what the login printed or the server logged.
+# in what the login printed or the server logged. It writes the file of the cluster's key in place of KEYFILE.
 - signs: [pam_access]
   cause: PAM's access list does not admit the user lending.
   remedy: If the owner agrees, begin /etc/security/access.conf with the line '+:lending:ALL'.
@@ -29,7 +29,7 @@
     Then reload sshd.
 - signs: [UNPROTECTED PRIVATE KEY]
   cause: Others may read the key's file on your computer.
-  remedy: Run 'chmod 600 lab-key' there.
+  remedy: Run 'chmod 600 KEYFILE' there.
 - signs: [lending is root]
   cause: A login script prints further lines, which break the cluster's uploads.
   remedy: In /etc/bash.bashrc or /etc/ssh/sshrc, put '[ -t 1 ] &&' in front of the command that prints.
@@ -39,5 +39,5 @@
 - signs: [Permission denied]
   cause: The server does not accept the key.
   remedy: >-
-    Check that 'ssh-keygen -y -f lab-key' prints the key in lab-key.pub, without asking for a passphrase. To remove a
-    passphrase, run 'ssh-keygen -p -f lab-key' and enter an empty one.
+    Check that 'ssh-keygen -y -f KEYFILE' prints the key in KEYFILE.pub, without asking for a passphrase. To remove a
+    passphrase, run 'ssh-keygen -p -f KEYFILE' and enter an empty one.

@@ -193,7 +193,8 @@
                   The login printed: {{ printed | trim | default('nothing', true) }}.
                   The server logged: {{ logged | default('nothing', true) }}.
                   {% for each in remedies if each.signs | select('in', printed ~ logged) | list %}{% if loop.first %}{{
-                  each.cause }} {{ each.remedy }} Then prepare the server again.{% endif %}{% endfor %}
+                  each.cause }} {{ each.remedy | replace('KEYFILE', login_key) }}
+                  Then prepare the server again.{% endif %}{% endfor %}
                   If only the cluster may log in as lending, or key_from leaves out your computer,
                   write 'check_login: false' in preparation.yaml.
 

@@ -61,5 +61,5 @@ run_apply() {
         echo "All changes are made."
     fi
     # prepare.yaml replaces this line by the result of its login.
-    echo "No login was tried. Try one from another computer: ssh -T -i lab-key lending@$name sudo -n true"
+    echo "No login was tried. Try one from another computer: ssh -T -i KEYFILE lending@$name sudo -n true"
 }

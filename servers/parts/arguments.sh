@@ -52,7 +52,7 @@ expect_network() {
 # public_key OPTION VALUE: print it without its comment. A wrong value is not shown, because it may be the private key.
 public_key() {
     printf '%s\n' "$2" | tr -d '\r' | sed -nE '1s,^((ssh|ecdsa)-[a-z0-9-]+ [A-Za-z0-9+/=]+)( .*)?$,\1,p' | grep . ||
-        fail "$1 has to be the line in a file such as lab-key.pub."
+        fail "$1 has to be the line in the file of a public SSH key, whose name ends with .pub."
 }
 
 read_arguments() {

@@ -9,6 +9,8 @@ from zoneinfo import ZoneInfo
 
 import yaml
 
+from fivespot.cli.setup.prepare.key_files import key_file, make_folder_of
+from fivespot.runtime import Key
 from harness import FLEET_ACCOUNT, MANIFESTS, SYSTEM_NAMESPACE, ManagerProcess
 from hosts.real_hosts import logs_kept, until
 from support.control_plane_node import ControlPlaneNode
@@ -47,12 +49,19 @@ class Newcomer:
         self.control_plane_node = ControlPlaneNode(home / "control-plane-node")
         self.environment["PATH"] = self.control_plane_node.with_ssh(self.environment["PATH"])
         self.environment["FIVESPOT_REHEARSAL_IMAGE"] = IMAGE
-        shutil.copy(cluster.ssh_key, home / "lab-key")
+        self._keep_key()
         self.make_certificate()
         self.lab = home / "lab.yaml"
         self.name = self.host.name
         self.further_values = {}
         self._zone = zone_with_office_hours()
+
+    def _keep_key(self):
+        """Put the key that the test hosts accept where `fivespot prepare` would have made it for the guides."""
+        server = yaml.safe_load(self.cluster.admin_conf.read_text())["clusters"][0]["cluster"]["server"]
+        for secret in ("lab-ssh", "racks-ssh"):
+            make_folder_of(file := key_file(self.home, server, Key(NAMESPACE, secret)))
+            shutil.copy(self.cluster.ssh_key, file)
 
     @property
     def own_values(self):

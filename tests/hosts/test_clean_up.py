@@ -49,7 +49,7 @@ def apply_shortest_manifest(lab, *, kubelet_folder):
         flags = {"root-dir": kubelet_folder, "cert-dir": f"{kubelet_folder}/certificates"}
         arguments = [{"name": name, "value": value} for name, value in flags.items()]
         bootstrap["joinConfiguration"]["nodeRegistration"]["kubeletExtraArgs"] = arguments
-    user.run("kubectl create secret generic ssh-key --from-file=value=lab-key")
+    user.run(f"kubectl create secret generic ssh-key --from-file=value={user.cluster.ssh_key}")
     user.apply_schedule()
     user.api.create(body)
 

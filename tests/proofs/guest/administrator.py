@@ -66,9 +66,9 @@ class Administrator:
         self.add_setting(f"kubernetes: v{KUBELET}")
         self.write_lab(LAB)
         console.run(_ADD_USER)
-        self._playbook, self._undo = _command_of(_PREPARE), _command_of(_UNINSTALL)
+        self._playbook, self._undo = f"{_command_of(_PREPARE)} --key cluster-key", _command_of(_UNINSTALL)
         # They reach no cluster, so the command could not rule out that a Secret has a key, and would make none.
-        self._expect("ssh-keygen -t ed25519 -N '' -f lab-key")
+        self._expect("ssh-keygen -t ed25519 -N '' -f cluster-key")
 
     @classmethod
     def of_guest(cls, lender: Lender, guest: Guest) -> Administrator:
@@ -102,7 +102,7 @@ class Administrator:
         return self._shell(f"{self._playbook} --user admin")
 
     def log_in_as_the_cluster(self, command: str, *, fails: bool = False) -> str:
-        options = f"{self._ssh_options} -o BatchMode=yes -i lab-key -p {self._route.port}"
+        options = f"{self._ssh_options} -o BatchMode=yes -i cluster-key -p {self._route.port}"
         return self._expect(f"ssh {options} lending@{self._route.address} {command}", fails=fails).strip()
 
     @property

@@ -97,7 +97,7 @@ systemctl restart containerd
 def prepared_by(release: str = ".", options: str = "", minor: str = MINOR) -> str:
     """A run of a release's script, by default of today's."""
     return f"""
-sh /mnt/supplies/{release}/prepare-server apply --name "$(hostname)" --key "$(cat /mnt/checkout/lab-key.pub)" \
+sh /mnt/supplies/{release}/prepare-server apply --name "$(hostname)" --key "$(cat /mnt/checkout/cluster-key.pub)" \
     --kubernetes {minor} --repository {repository("current", minor)} \
     --network 192.0.2.0/24 --pod-range 10.244.0.0/16 {options}
 """
@@ -485,7 +485,7 @@ _UNDO = (
     Case(
         "a session that the cluster has left open",
         before_undo="""
-        systemd-run ssh -N -F none -i /mnt/checkout/lab-key -o UserKnownHostsFile=/dev/null \
+        systemd-run ssh -N -F none -i /mnt/checkout/cluster-key -o UserKnownHostsFile=/dev/null \
             -o StrictHostKeyChecking=no lending@127.0.0.1
         """,
         undo_names=("Refused", "pkill"),

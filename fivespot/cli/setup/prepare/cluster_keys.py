@@ -18,9 +18,12 @@ from fivespot.lending.status import text_at
 from fivespot.runtime import ConfigError, FivespotError, Key, NotFoundError
 from fivespot.runtime.resources import SECRETS
 
+from .key_files import make_folder_of
 from .ssh_keys import SshKey, make_key, private_half, read_key, store_key
 
 KEY_FILE: Final = Path("lab-key")
+"""Where releases up to 0.12 have made the key. Servers that they have prepared accept no other."""
+_BY_HAND: Final = "name the cluster's key with --key, or first make one: ssh-keygen -t ed25519 -N '' -f ~/.ssh/new-key"
 _ENTRY: Final = "value"
 """Where k0smotron looks for the key."""
 
@@ -70,27 +73,47 @@ def read_stored(cluster: ClusterFlags, secrets: Collection[Key], scratch: Path, 
         return Stored({}, str(error))
 
 
-def choose_keys(
-    secrets: Collection[Key], stored: Stored, named: Path | None, *, trial_folder: Path | None
-) -> dict[Key, SshKey]:
-    """Return a key for each Secret: the one that is named, else the Secret's own, else that of the usual file.
+def named_key(file: Path) -> SshKey:
+    """Read the key of ``--key``. Raises :class:`ConfigError`."""
+    if (key := read_key(file)) is None:
+        raise ConfigError(f"there is no {file}; {_BY_HAND}")
+    return key
 
-    :param trial_folder: where a missing key is made in place of its file, because the run may change nothing.
-    :raises ConfigError: the file is missing, and a Secret exists or may exist.
+
+def known_keys(secrets: Collection[Key], stored: Stored, files: Mapping[Key, Path]) -> dict[Key, SshKey]:
+    """Return the key of each Secret that has one: its own, else that of its file, else that of the working folder."""
+    keys = {}
+    for secret in secrets:
+        own = read_key(files[secret]) if secret in files else None
+        if (kept := stored.keys.get(secret)) is not None:
+            keys[secret] = kept
+            if own is not None and own.public != kept.public:
+                warn(f"Secret {secret.name} has another key than {own.file}, and counts; --key uses a file instead")
+        elif (key := own or read_key(KEY_FILE)) is not None:
+            keys[secret] = key
+            if stored.problem:
+                warn(f"{key.file} is not compared with the key in the cluster: {stored.problem}")
+    if KEY_FILE.exists():
+        _warn_of_working_folder([secret.name for secret, key in keys.items() if key.file == KEY_FILE])
+    return keys
+
+
+def new_keys(
+    secrets: Collection[Key], stored: Stored, files: Mapping[Key, Path], *, trial_folder: Path | None
+) -> dict[Key, SshKey]:
+    """Make a key for each of these Secrets.
+
+    :param trial_folder: where they are made in place of their files, because the run may change nothing.
+    :raises ConfigError: a Secret may exist.
     """
-    file = named or KEY_FILE
-    own = read_key(file)
-    kept = {} if named else dict(stored.keys)
-    for secret, key in kept.items():
-        if own is not None and own.public != key.public:
-            warn(f"Secret {secret.name} has another key than {file}, and counts; --key {file} uses the file instead")
-    if not (open_secrets := [secret for secret in secrets if secret not in kept]):
-        return kept
-    if own is None:
-        own = _new_key(file, open_secrets, stored, trial_folder)
-    elif stored.problem and not named:
-        warn(f"{file} is not compared with the key in the cluster: {stored.problem}")
-    return kept | dict.fromkeys(open_secrets, own)
+    for secret in secrets:
+        if stored.problem or secret not in files:
+            raise ConfigError(
+                f"this computer has no key for Secret {secret.name}, which may exist ({stored.problem}); {_BY_HAND}"
+            )
+    # A Secret may be named both with and without its namespace.
+    made = {file: _new_key(file, trial_folder) for file in dict.fromkeys(files[secret] for secret in secrets)}
+    return {secret: made[files[secret]] for secret in secrets}
 
 
 def former_key(file: Path, keys: Mapping[Key, SshKey], stored: Stored) -> str:
@@ -123,18 +146,22 @@ def secret_manifest(secret: Key, key: SshKey, namespace: str | None) -> dict[str
     }
 
 
-def _new_key(file: Path, secrets: Collection[Key], stored: Stored, trial_folder: Path | None) -> SshKey:
-    by_hand = f"name the cluster's key with --key, or make a new one with: ssh-keygen -t ed25519 -N '' -f {file}"
-    for secret in secrets:
-        if stored.problem:
-            raise ConfigError(f"there is no {file}, and Secret {secret.name} may exist ({stored.problem}); {by_hand}")
-        if secret in stored.keys:
-            raise ConfigError(f"there is no {file}, and Secret {secret.name} has a key already; {by_hand}")
+def _warn_of_working_folder(used_for: Collection[str]) -> None:
+    if used_for:
+        step = f"it is the key for Secret {', '.join(used_for)}, so store that, and then move the file to ~/.ssh"
+    else:
+        step = "this run does not use the file, so move it to ~/.ssh"
+    warn(
+        f"{KEY_FILE} may give root on the servers, and Git can take it from this folder; {step}; "
+        "if it has been committed, replace the key as 'fivespot prepare --help' shows"
+    )
+
+
+def _new_key(file: Path, trial_folder: Path | None) -> SshKey:
     if trial_folder is not None:
         click.echo(f"To do: make the cluster's key {file}", err=True)
-        return make_key(trial_folder / "key")
+        return make_key(trial_folder / file.name)
+    make_folder_of(file)
     key = make_key(file)
-    click.echo(
-        f"Made the cluster's key {file}. It gives root on the prepared servers, so keep it out of Git.", err=True
-    )
+    click.echo(f"Made the cluster's key {file}. It gives root on the prepared servers.", err=True)
     return key

@@ -22,13 +22,14 @@ from fivespot.cli.shared.set_members import members_of
 from fivespot.lending.status import text_at
 from fivespot.runtime import ConfigError, FivespotError, Key
 
-from .cluster_keys import KEY_FILE, choose_keys, former_key, read_stored, secret_manifest
+from .cluster_keys import KEY_FILE, Stored, former_key, known_keys, named_key, new_keys, read_stored, secret_manifest
 from .hosts import Host, choose, listed_hosts, usual_port
+from .key_files import key_files
 from .plan import plan
 from .playbook import find_ansible, run_playbook
 from .settings import FILE as SETTINGS_FILE
 from .settings import Settings, read_settings
-from .ssh_keys import read_key
+from .ssh_keys import SshKey, read_key
 
 
 def prepare(
@@ -52,7 +53,7 @@ def prepare(
     _refuse_together("--undo", undo, key=key, remove_key=remove_key)
     if ansible_options and not ansible_options[0].startswith("-"):
         raise ConfigError(f"{ansible_options[0]} is one argument too many; name one file, and hosts with --only")
-    settings, named = read_settings(beside=Path(file)), Path(key) if key else None
+    settings, named = read_settings(beside=Path(file)), named_key(Path(key)) if key else None
     hosts = _read_hosts(file, only, settings, undo=undo)
     if print_plan:
         _print_plan(hosts, settings, undo=undo)
@@ -73,7 +74,7 @@ def prepare(
             version = settings.kubernetes or _read_version(cluster)
             secrets = _secrets_of([host for host in hosts if not host.refusal])
             stored = read_stored(cluster, secrets, scratch, replacing=bool(named))
-            keys = choose_keys(secrets, stored, named, trial_folder=scratch if check else None)
+            keys, _ = _choose_keys(secrets, stored, named, cluster, trial_folder=scratch if check else None)
             former = former_key(Path(remove_key), keys, stored) if remove_key else ""
             wanted = plan(hosts, settings, keys, version=version, former_key=former)
             succeeded = run_playbook(ansible, wanted, options, scratch)
@@ -105,6 +106,18 @@ def _secrets_of(hosts: Sequence[Host]) -> list[Key]:
     return list(dict.fromkeys(host.secret for host in hosts if host.secret))
 
 
+def _choose_keys(
+    secrets: Sequence[Key], stored: Stored, named: SshKey | None, cluster: ClusterFlags, *, trial_folder: Path | None
+) -> tuple[dict[Key, SshKey], bool]:
+    """Return the key for each Secret, and whether one of them is new."""
+    if named is not None:
+        return dict.fromkeys(secrets, named), False
+    files = key_files(cluster, secrets)
+    known = known_keys(secrets, stored, files)
+    made = new_keys([each for each in secrets if each not in known], stored, files, trial_folder=trial_folder)
+    return known | made, bool(made)
+
+
 def _print_plan(hosts: Sequence[Host], settings: Settings, *, undo: bool) -> None:
     """The playbook by itself makes no key, and reads no Secret."""
     key = None if undo else read_key(KEY_FILE)
@@ -114,17 +127,16 @@ def _print_plan(hosts: Sequence[Host], settings: Settings, *, undo: bool) -> Non
     echo_json(plan(hosts, settings, keys, version=settings.kubernetes))
 
 
-def _print_secrets(file: str, hosts: Sequence[Host], named: Path | None, cluster: ClusterFlags) -> None:
+def _print_secrets(file: str, hosts: Sequence[Host], named: SshKey | None, cluster: ClusterFlags) -> None:
     if not (secrets := _secrets_of(hosts)):
         raise ConfigError(f"no host of {file} names a Secret in infrastructureSpec.spec.sshKeyRef.name")
     with TemporaryDirectory() as folder:
         stored = read_stored(cluster, secrets, Path(folder), replacing=bool(named))
-        had_file = read_key(named or KEY_FILE) is not None
-        keys = choose_keys(secrets, stored, named, trial_folder=None)
-        if not had_file and any(map(stored.lacks, secrets)):
+        keys, is_new = _choose_keys(secrets, stored, named, cluster, trial_folder=None)
+        if is_new:
             warn(
                 f"no server accepts this new key yet, so run 'fivespot prepare' for {file} before they are lent; "
-                "if you have prepared them in another folder, that run adds this key"
+                "if you have prepared them with another key, that run adds this key"
             )
         manifests = [secret_manifest(secret, keys[secret], cluster.namespace) for secret in secrets]
     click.echo(yaml.safe_dump_all(manifests, sort_keys=False), nl=False)

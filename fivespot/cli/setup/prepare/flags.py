@@ -53,7 +53,7 @@ class _Options(TypedDict):
     "--key",
     type=click.Path(dir_okay=False),
     metavar="FILE",
-    help="The cluster's private SSH key. Default: the one in the hosts' Secret, else the file lab-key.",
+    help="The cluster's private SSH key. Default: the one in the hosts' Secret, else its file in ~/.ssh/fivespot.",
 )
 @click.option(
     "--remove-key",
@@ -71,8 +71,9 @@ def prepare(**options: Unpack[_Options]) -> None:
     kubeadm, the kubelet, containerd and the user lending, and is not joined. A server whose owner could lose something
     is refused, and one that is lent is skipped. A second run changes nothing, and completes one that broke off.
 
-    The cluster logs in with a key of its own. If neither the file lab-key nor the Secret that the hosts name exists,
-    the command makes that file. It changes nothing in the cluster, so store the key with the second line:
+    The cluster logs in with a key of its own. If the Secret that the hosts name does not exist, the command makes a key
+    for it, as ~/.ssh/fivespot/SERVER/NAMESPACE_SECRET.key, where SERVER is the address of the API server. It changes
+    nothing in the cluster, so store the key with the second line:
 
     \b
     fivespot prepare lab.yaml
@@ -96,15 +97,15 @@ def prepare(**options: Unpack[_Options]) -> None:
     expired, the keys of later versions are tried too.
 
     A run keeps the other keys of the user lending, and limits such as from=. To replace the cluster's key, wait until
-    no server is lent, because the new key could not clean that server up. Go on after the second line only if every
-    host is prepared:
+    no server is lent, because the new key could not clean that server up. Write the file of the present key in place of
+    KEYFILE. Go on after the second line only if every host is prepared:
 
     \b
-    ssh-keygen -t ed25519 -N '' -f new-key
-    fivespot prepare lab.yaml --key new-key
-    fivespot prepare lab.yaml --key new-key --print-secret | kubectl apply --server-side --force-conflicts -f -
-    fivespot prepare lab.yaml --remove-key lab-key.pub
-    mv new-key lab-key && mv new-key.pub lab-key.pub
+    ssh-keygen -t ed25519 -N '' -f ~/.ssh/new-key
+    fivespot prepare lab.yaml --key ~/.ssh/new-key
+    fivespot prepare lab.yaml --key ~/.ssh/new-key --print-secret | kubectl apply --server-side --force-conflicts -f -
+    fivespot prepare lab.yaml --remove-key KEYFILE
+    mv ~/.ssh/new-key KEYFILE && mv ~/.ssh/new-key.pub KEYFILE.pub
 
     Exit codes: 0 each host is done or lent, 1 a host is refused or has failed, 2 the input cannot be used.
     """

@@ -51,6 +51,15 @@ class ClusterFlags:
         configure_logging("text")
         return asyncio.run(self._connected(work, limit))
 
+    def destination(self) -> tuple[str, str]:
+        """Return the API server's URL and the namespace, without a request. Raises :class:`ConfigError`."""
+
+        async def read() -> tuple[str, str]:
+            async with await connect(kubeconfig=self.kubeconfig, context=self.context, like_kubectl=True) as connection:
+                return connection.server, self.namespace or connection.namespace
+
+        return asyncio.run(read())
+
     async def run_nested(self, work: Callable[[Session], Awaitable[T]]) -> T:
         """Do as :meth:`run` inside the work on another cluster, whose time limit applies."""
         return await self._connected(work, None)

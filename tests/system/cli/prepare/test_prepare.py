@@ -11,8 +11,9 @@ from pathlib import Path
 import pytest
 import yaml
 
+from fivespot.cli.setup.prepare.key_files import key_file
 from fivespot.cli.shared.cluster import flags
-from fivespot.runtime import ConfigError, FivespotError
+from fivespot.runtime import ConfigError, FivespotError, Key
 from fivespot.runtime.resources import SECRETS
 from support.apt_repository import write_file
 from support.guide import LAB
@@ -30,7 +31,10 @@ printf '%s\\n' "$@" >arguments
 def folder(tmp_path, monkeypatch):
     write_file(tmp_path / "bin/ansible-playbook", ANSIBLE)
     monkeypatch.setenv("PATH", f"{tmp_path / 'bin'}{os.pathsep}{os.environ['PATH']}")
-    monkeypatch.chdir(tmp_path)
+    for name in ("home", "manifests"):
+        (tmp_path / name).mkdir()
+    monkeypatch.setenv("HOME", str(tmp_path / "home"))
+    monkeypatch.chdir(tmp_path / "manifests")
     write_sets(machine_set(host("lab-1", 41), host("lab-2", 42)))
 
 
@@ -61,6 +65,10 @@ def public(name):
     return Path(f"{name}.pub").read_text().split()[1]
 
 
+def made_keys():
+    return sorted(Path.home().glob(".ssh/fivespot/*/*.key"))
+
+
 def store(rig, options=""):
     [secret] = yaml.safe_load_all(rig.run(f"prepare lab.yaml --print-secret {options}").stdout)
     stored = rig.of(SECRETS, "lab-ssh")
@@ -77,35 +85,77 @@ def disconnect(monkeypatch):
     monkeypatch.setattr(flags.ClusterFlags, "run", refuse)
 
 
-def test_the_first_run_makes_the_key_that_the_secret_then_has(rig):
-    assert "--print-secret" in rig.run("prepare lab.yaml").stdout
-    made = Path("lab-key").read_bytes()
-    assert Path("lab-key").stat().st_mode & 0o077 == 0
+def test_the_first_run_makes_the_key_that_the_secret_then_has_outside_the_working_folder(rig):
+    first = rig.run("prepare lab.yaml")
+    [file] = made_keys()
+    assert ("--print-secret" in first.stdout, str(file) in first.stderr) == (True, True)
+    made = file.read_bytes()
+    assert [each.stat().st_mode & 0o077 for each in (file, *file.parents[:3])] == [0] * 4
     secret = store(rig)
     assert base64.b64decode(secret["data"]["value"]) == made
     assert secret["metadata"] == {"name": "lab-ssh", "labels": {"clusterctl.cluster.x-k8s.io/move": ""}}
     assert "--print-secret" not in rig.run("prepare lab.yaml").stdout
-    assert (public("lab-key") in planned(rig)["lab-1"]["options"], Path("lab-key").read_bytes()) == (True, made)
+    assert (public(file) in planned(rig)["lab-1"]["options"], file.read_bytes()) == (True, made)
+    assert {each.name for each in Path().iterdir()} == {"lab.yaml", "plan.json", "arguments"}
+
+
+def test_each_secret_has_a_key_of_its_own(rig):
+    write_sets(
+        machine_set(host("lab-1", 41), host("lab-2", 42, sshKeyRef={"name": "lab-ssh.pub"})),
+        machine_set(host("lab-3", 43), namespace="annex"),
+        machine_set(host("lab-4", 44), name="days", namespace=rig.namespace),
+    )
+    assert len({each["login_key"] for each in planned(rig, "--check").values()}) == 3
+    files = {title: Path(each["login_key"]) for title, each in planned(rig).items()}
+    assert (sorted(set(files.values())), files["lab-1"]) == (made_keys(), files["lab-4"])
+    assert len({public(file) for file in made_keys()}) == 3
+
+
+def test_each_cluster_has_keys_of_its_own():
+    servers = ("https://prod:6443", "https://prod:6444", "https://hub/clusters/a", "https://hub/clusters/b")
+    assert len({key_file(Path.home(), server, Key("lending", "lab-ssh")) for server in servers}) == len(servers)
+
+
+def test_servers_keep_a_key_of_the_working_folder_and_each_run_warns_of_the_file(rig):
+    key = new_key("lab-key")
+    assert key in planned(rig)["lab-1"]["options"]
+    assert "lab-key" in rig.run("prepare lab.yaml").stderr
+    assert base64.b64decode(store(rig)["data"]["value"]) == Path("lab-key").read_bytes()
+    assert "lab-key" in rig.run("prepare lab.yaml").stderr
+    Path("lab-key").unlink()
+    assert (rig.run("prepare lab.yaml").stderr, made_keys()) == ("", [])
+    assert key in planned(rig)["lab-1"]["options"]
+
+
+def test_a_key_that_cannot_be_kept_stops_everything(rig):
+    (Path.home() / ".ssh").touch()
+    assert "--key" in rig.refusal("prepare lab.yaml")
+    assert not Path("plan.json").exists()
 
 
 @pytest.mark.parametrize("options", ["--check", "--undo", "--undo --check"])
 def test_a_preview_or_an_undo_makes_no_key(rig, options):
     assert set(planned(rig, options)) == {"lab-1", "lab-2"}
-    assert not list(Path().glob("lab-key*"))
+    assert not list(Path.home().glob(".ssh"))
     assert ("--check" in Path("arguments").read_text().split()) == ("--check" in options)
 
 
 @pytest.mark.parametrize("has_another", [False, True])
 def test_servers_get_the_key_that_the_cluster_has(rig, has_another):
+    if has_another:
+        planned(rig)
     key = new_key("first")
     secret = store(rig, "--key first")
-    if has_another:
-        new_key("lab-key")
     entry = planned(rig)["lab-1"]
-    assert (key in entry["options"], Path("lab-key").exists()) == (True, has_another)
+    assert (key in entry["options"], bool(made_keys())) == (True, has_another)
+    assert ("warning" in rig.run("prepare lab.yaml").stderr) == has_another
     assert not Path(entry["login_key"]).exists()
     assert store(rig) == secret
+
+
+def test_a_misspelt_file_does_not_become_a_key(rig):
     assert "ssh-keygen" in rig.refusal("prepare lab.yaml --key misspelt")
+    assert not Path("misspelt").exists()
 
 
 def test_no_key_is_made_while_its_secret_may_exist(rig, monkeypatch):
@@ -113,30 +163,38 @@ def test_no_key_is_made_while_its_secret_may_exist(rig, monkeypatch):
     assert "preparation.yaml" in rig.refusal("prepare lab.yaml")
     Path("preparation.yaml").write_text("kubernetes: 1.34")
     assert "ssh-keygen" in rig.refusal("prepare lab.yaml")
-    assert not Path("lab-key").exists()
+    assert not made_keys()
     assert planned(rig, "--undo")
-    assert new_key("lab-key") in planned(rig)["lab-1"]["options"]
+    assert new_key("own") in planned(rig, "--key own")["lab-1"]["options"]
+
+
+def test_the_key_is_found_again_while_the_cluster_is_down(rig, monkeypatch):
+    Path("preparation.yaml").write_text("kubernetes: 1.34")
+    first = planned(rig)
+    disconnect(monkeypatch)
+    assert planned(rig) == first
 
 
 def test_a_key_is_removed_only_after_the_cluster_has_another(rig):
     store(rig)
+    [old] = made_keys()
     new = new_key("new-key")
     assert new in planned(rig, "--key new-key")["lab-1"]["options"]
-    assert "lab-ssh" in rig.refusal("prepare lab.yaml --key new-key --remove-key lab-key.pub")
+    assert "lab-ssh" in rig.refusal(f"prepare lab.yaml --key new-key --remove-key {old}.pub")
     store(rig, "--key new-key")
-    options = planned(rig, "--remove-key lab-key.pub")["lab-1"]["options"]
-    assert f"{new}' --remove-key 'ssh-ed25519 {public('lab-key')}'" in options
+    options = planned(rig, f"--remove-key {old}")["lab-1"]["options"]
+    assert f"{new}' --remove-key 'ssh-ed25519 {public(old)}'" in options
 
 
 @pytest.mark.parametrize("fault", ["passphrase", "not the public key", "missing"])
 def test_a_key_that_the_cluster_cannot_use_is_not_printed(rig, fault):
-    new_key("lab-key", "open sesame" if fault == "passphrase" else "")
+    new_key("own", "open sesame" if fault == "passphrase" else "")
     new_key("other")
     if fault == "not the public key":
-        Path("other").replace("lab-key")
+        Path("other").replace("own")
     elif fault == "missing":
-        Path("lab-key").unlink()
-    assert fault in rig.refusal("prepare lab.yaml --print-secret")
+        Path("own").unlink()
+    assert fault in rig.refusal("prepare lab.yaml --print-secret --key own")
 
 
 def test_each_secret_is_printed_for_the_namespace_of_its_set(rig):
@@ -222,7 +280,7 @@ def test_the_last_host_is_undone_after_it_has_left(rig):
 def test_wrong_input_stops_everything(rig, setting, options, naming):
     Path("preparation.yaml").write_text(setting)
     assert naming in rig.refusal(f"prepare lab.yaml {options}")
-    assert (Path("plan.json").exists(), Path("lab-key").exists()) == (False, False)
+    assert (Path("plan.json").exists(), made_keys()) == (False, [])
 
 
 def test_options_reach_ansible_and_its_failure_is_the_commands(rig):
@@ -255,10 +313,11 @@ def test_a_secret_with_a_key_that_no_server_has_comes_with_a_warning(rig):
 def test_the_steps_that_replace_the_key_leave_no_former_one_behind(rig):
     planned(rig)
     store(rig)
-    new = new_key("new-key")
-    store(rig, "--key new-key")
+    [old] = made_keys()
+    new = new_key(file := Path.home() / ".ssh/new-key")
+    store(rig, f"--key {file}")
     [rename] = re.findall(r"^ *(mv .*)", rig.run("prepare --help").stdout, re.MULTILINE)
-    subprocess.run(rename, shell=True, check=True)
+    subprocess.run(rename.replace("KEYFILE", str(old)), shell=True, check=True)
     assert "warning" not in rig.run("prepare lab.yaml").stderr
     rig.of(SECRETS, "lab-ssh").delete()
     assert new in planned(rig)["lab-1"]["options"]
