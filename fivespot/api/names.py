@@ -34,6 +34,8 @@ REHEARSAL_SUFFIX: Final = "-rehearsal"
 """Follows the name of a ScheduledMachine in the name of the one that rehearses its server."""
 ANNOTATION_REHEARSAL_END: Final = f"{GROUP}/rehearsal-end"
 """Ours, beside that label: the instant by which the run's servers are back."""
+ANNOTATION_EXPECT_CLEAN: Final = f"{GROUP}/expect-clean"
+"""Ours, on the ScheduledMachine of a rehearsal's second lending: its join is refused if the first has left its node."""
 SET_FINALIZER: Final = f"{GROUP}/scheduledmachineset"
 
 PROVIDER_GROUP: Final = "spotschedules.5spot.finos.org"

@@ -6,11 +6,12 @@ The folder ``host`` has the shell files. Begin with ``fivespot-host``.
 """
 
 from .bootstrap import INSTALLED_SCRIPT, Target, clean_up_command, with_clean_up, with_guard
-from .refusals import REFUSALS, TAKEN_BACK
+from .refusals import NOT_CLEANED_UP, REFUSALS, TAKEN_BACK
 from .unsupported import why_no_script, why_unsupported
 
 __all__ = [
     "INSTALLED_SCRIPT",
+    "NOT_CLEANED_UP",
     "REFUSALS",
     "TAKEN_BACK",
     "Target",

@@ -49,17 +49,24 @@ class Target(NamedTuple):
     :param host_id: ``spec.hostID``, or "".
     :param name: of the ScheduledMachine, or in a rehearsal that of the original.
     :param endpoint: the server's address and port, or "" if the provider chooses the server.
+    :param expect_clean: the join is refused if the lending before has left its node. Any other join makes up for that.
     """
 
     cluster: str
     host_id: str = ""
     name: str = ""
     endpoint: str = ""
+    expect_clean: bool = False
 
     @property
     def settings(self) -> dict[str, str]:
         """The script's settings that say this."""
         return {"cluster": self.cluster, "host": self.host_id, "name": self.name, "endpoint": self.endpoint}
+
+    @property
+    def join_settings(self) -> dict[str, str]:
+        """The same, with the setting that only a join reads."""
+        return self.settings | {"expect-clean": "yes" if self.expect_clean else ""}
 
 
 def clean_up_command(target: Target) -> str:
@@ -72,7 +79,7 @@ def with_clean_up(bootstrap: Mapping[str, Any], target: Target) -> dict[str, Any
 
     :param bootstrap: has ``apiVersion``, ``kind`` and ``spec``, and ``why_no_script`` has no objection to it.
     """
-    return _with_script(bootstrap, target.settings, guarded=False)
+    return _with_script(bootstrap, target.join_settings, guarded=False)
 
 
 def with_guard(
@@ -89,7 +96,7 @@ def with_guard(
     if not re.fullmatch(r"[0-9a-f]{1,64}", lending):
         raise ValueError(f"a lending is named by 1 to 64 hexadecimal digits, not by {lending!r}")
     guard = {"lending": lending, "window": time_label(window_start), "stop-at": time_label(stop_time)}
-    return _with_script(bootstrap, target.settings | guard, guarded=True)
+    return _with_script(bootstrap, target.join_settings | guard, guarded=True)
 
 
 def _with_script(bootstrap: Mapping[str, Any], settings: Mapping[str, str], *, guarded: bool) -> dict[str, Any]:

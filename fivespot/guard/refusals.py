@@ -7,7 +7,7 @@ from __future__ import annotations
 
 from typing import Final, NamedTuple
 
-from fivespot.contract.guard import TAKE_BACK_COMMAND
+from fivespot.contract.guard import CLEAN_UP_COMMAND, TAKE_BACK_COMMAND
 
 
 class Refusal(NamedTuple):
@@ -28,6 +28,8 @@ _UNCHANGED_DATA: Final = "check that nothing changes or skips the commands of th
 
 TAKEN_BACK: Final = 179
 """This refusal is the owner's wish, and no fault."""
+NOT_CLEANED_UP: Final = 192
+"""Only a join that expects a clean server is refused for this, which is the second one of a rehearsal."""
 
 REFUSALS: Final = {
     170: Refusal("the commands do not run as root", "set useSudo, and allow the user sudo without a password"),
@@ -46,7 +48,7 @@ REFUSALS: Final = {
     181: Refusal("the server is still lent", f"if nothing else lends it, run {TAKE_BACK_COMMAND} there"),
     182: Refusal(
         "the reset after the last lending has failed",
-        "run k0s reset or kubeadm reset --skip-phases=remove-etcd-member on the server",
+        f"remove the cause that journalctl -t fivespot-host names there, and run {CLEAN_UP_COMMAND}",
     ),
     183: Refusal("the files of the join cannot be written", "make room in the server's /usr/local, /etc and /var/lib"),
     184: Refusal("the guard's service does not start", "read journalctl -u fivespot-guard on the server"),
@@ -63,5 +65,10 @@ REFUSALS: Final = {
         "the server is lent to another cluster",
         "correct the address, or end that lending with the command that journalctl -t fivespot-host names there; "
         + _OWN_LIST,
+    ),
+    NOT_CLEANED_UP: Refusal(
+        "the clean-up after the rehearsal's first lending has not removed the node",
+        f"if you have cleanUpCommands of your own, remove them, or have them run {CLEAN_UP_COMMAND}; otherwise check "
+        "that the provider can log in at the hand-back",
     ),
 }

@@ -11,7 +11,7 @@ from datetime import datetime, timedelta
 from typing import Final, Literal
 
 from fivespot.contract.guard import STOP_NEVER, STOP_NOW, Receipt, StopCause, read_time_label
-from fivespot.guard import TAKEN_BACK
+from fivespot.guard import NOT_CLEANED_UP, TAKEN_BACK
 from fivespot.lending.guard_marks import GuardMark
 
 HostFault = Literal["sshd down", "cut off", "off"]
@@ -37,6 +37,7 @@ class SimulatedHost:
         self._guard: GuardMark | None = None
         self._scheduled_stop: Receipt | None = None
         self._refused_window: datetime | None = None
+        self._refused_node = ""
 
     # What a test does and sees
 
@@ -86,6 +87,18 @@ class SimulatedHost:
 
     # What the provider and the cluster do
 
+    def check_clean(self, node: str) -> str:
+        """Begin a join that expects a clean server; return why it is refused, or "".
+
+        The node of an earlier join is cleaned up, and every further try of this join is refused too.
+        """
+        if self.fault is not None:
+            return ""
+        if self.node not in ("", node):
+            self.clean_up()
+            self._refused_node = node
+        return _refusal(NOT_CLEANED_UP) if node == self._refused_node else ""
+
     def join(self, node: str, guard: GuardMark | None) -> str:
         """Run bootstrap data, in place of whatever is left of an earlier join; return why that failed, or ""."""
         if node == self.node:
@@ -93,7 +106,7 @@ class SimulatedHost:
         if self.fault is not None:
             return "the host cannot be reached over SSH"
         if guard is not None and guard.window_start == self._refused_window:
-            return f"failed to run command: Process exited with status {TAKEN_BACK}"
+            return _refusal(TAKEN_BACK)
         if guard is not None and self.guarded and self.running:
             return "another lending still runs on this host"
         self.node = node
@@ -128,3 +141,7 @@ class SimulatedHost:
     def _stop_at(self, free: datetime, cause: StopCause) -> None:
         if self._guard is not None:
             self._scheduled_stop = Receipt(at=free.replace(microsecond=0), cause=cause, lending=self._guard.lending)
+
+
+def _refusal(status: int) -> str:
+    return f"failed to run command: Process exited with status {status}"

@@ -160,6 +160,7 @@ class MachineProvider(SimulatedProvider[MachineScript]):
         super().__init__(family.machine, MachineScript, family, context, INFRASTRUCTURE)
         self._workload = workload
         self._hosts = hosts
+        self._bootstraps = None if hosts is None else context.cache.informer(family.bootstrap)
 
     def blocked_reason(self, obj: Object, script: MachineScript, machine: MachineState | None) -> str:
         bootstrapped = machine is not None and machine.bootstrapped and not machine.without_data
@@ -229,7 +230,16 @@ class MachineProvider(SimulatedProvider[MachineScript]):
         """Join from the machine's server, if it has one; return why that failed, or ""."""
         host = self._host(obj)
         machine = None if host is None else self.owning_machine(obj)
-        return "" if host is None or machine is None else host.join(node_name(obj), read_mark(machine.head))
+        if host is None or machine is None:
+            return ""
+        node = node_name(obj)
+        refusal = host.check_clean(node) if self._expects_clean(machine.key) else ""
+        return refusal or host.join(node, read_mark(machine.head))
+
+    def _expects_clean(self, machine: Key) -> bool:
+        """As on a real server, only the commands of the join can say so."""
+        bootstrap = None if self._bootstraps is None else self._bootstraps.get(machine)
+        return bootstrap is not None and " expect-clean=yes " in str(bootstrap.decode().get("spec"))
 
     def _client_of(self, cluster: Key) -> Client:
         return self.client if self._workload is None else self._workload(cluster)

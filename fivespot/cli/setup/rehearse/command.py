@@ -19,7 +19,7 @@ from fivespot.schedule import Zone
 from fivespot.views.summaries import summarize_machine
 from fivespot.views.wording import count, listed, natural
 
-from .outcome import Outcome, Result
+from .outcome import Outcome, Result, caveats
 from .plan import Plan, read_plan
 from .rehearsal import Finished, find_earlier, run_rehearsal
 from .render import render
@@ -80,7 +80,7 @@ def rehearse(
         sys.exit(_EXIT_CANCELLED)
     outcomes = sorted([*plan.skipped, *finished.outcomes], key=lambda each: natural(each.machine))
     if output == "json":
-        echo_json({"servers": [each.to_json() for each in outcomes], "warnings": list(plan.warnings)})
+        echo_json({"servers": [each.to_json() for each in outcomes], "warnings": [*plan.warnings, *caveats(outcomes)]})
     else:
         click.echo(render(outcomes, zone, text_width()), nl=False, color=colours())
     sys.exit(_EXIT_CANCELLED if finished.cancelled else _exit_code(outcomes))

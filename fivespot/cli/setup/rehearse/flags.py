@@ -57,8 +57,8 @@ def rehearse(**options: Unpack[_Options]) -> None:
     """Lend servers twice now, and check that they would work at night.
 
     Each server joins, runs a Pod that has to reach a Pod on a permanent node, and is handed back. Then it does all
-    that again, because only a second lending shows that the clean-up works. Only the named servers are lent, whatever
-    their schedule says. The result is passed, or else the cause and the remedy.
+    that again, and fails if the first clean-up has not removed the node. Nothing checks the second clean-up. Only the
+    named servers are lent, whatever their schedule says. The result is passed, or else the cause and the remedy.
 
     \b
     fivespot rehearse lab-1 lab-2    two ScheduledMachines

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterable
 from enum import StrEnum
 from typing import Any, NamedTuple
 
@@ -61,6 +62,13 @@ class Outcome(NamedTuple):
             "cause": self.cause and sentence(self.cause.message),
             "remedies": [remedy.to_json() for remedy in self.cause.remedies] if self.cause else [],
         }
+
+
+def caveats(outcomes: Iterable[Outcome]) -> list[str]:
+    """Say what a pass does not show. A provider tells nobody when a clean-up fails, so only the next join finds out."""
+    if any(each.result is Result.PASSED for each in outcomes):
+        return ["nothing has checked the last clean-up, because no join has followed it"]
+    return []
 
 
 class Ended(Exception):

@@ -12,14 +12,14 @@ from fivespot.cli.shared.zones import in_zone, zone_note
 from fivespot.schedule import Zone
 from fivespot.views.wording import counted, sentence
 
-from .outcome import Outcome, Result
+from .outcome import Outcome, Result, caveats
 
 _COLOURS: Final = {Result.PASSED: "green", Result.FAILED: "red", Result.INTERRUPTED: "yellow", Result.SKIPPED: "yellow"}
 _INDENT: Final = "    "
 
 
 def render(outcomes: Sequence[Outcome], zone: Zone, width: int) -> str:
-    """Write a line for each server, with its cause and remedies below it, and the totals."""
+    """Write a line for each server, with its cause and remedies below it, the totals, and what was not checked."""
     longest = max(len(each.machine.name) for each in outcomes)
     lines = []
     for each in outcomes:
@@ -27,7 +27,8 @@ def render(outcomes: Sequence[Outcome], zone: Zone, width: int) -> str:
         lines.append(f"{each.machine.name:<{longest}}  {click.style(each.result, fg=_COLOURS[each.result])}{where}")
         lines += _cause(each, zone, width)
     totals = counted(result for result in Result for each in outcomes if each.result is result)
-    text = "\n".join([*lines, "", totals, ""])
+    notes = (line for each in caveats(outcomes) for line in wrap(sentence(each), width))
+    text = "\n".join([*lines, "", totals, *notes, ""])
     return text + zone_note(zone, text)
 
 

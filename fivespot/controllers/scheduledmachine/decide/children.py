@@ -119,6 +119,7 @@ def _target(body: Mapping[str, Any], cluster_uid: str) -> Target:
         host_id=spec.get("hostID") or "",
         name=metadata["name"].removesuffix(names.REHEARSAL_SUFFIX if is_rehearsal else ""),
         endpoint=server.endpoint if server else "",
+        expect_clean=is_rehearsal and names.ANNOTATION_EXPECT_CLEAN in (metadata.get("annotations") or {}),
     )
 
 

@@ -9,6 +9,7 @@ import pytest
 from fivespot.cli.setup.demo.sample import STAND_INS
 from fivespot.cli.setup.rehearse.twin import twin_key
 from fivespot.cli.shared.cluster import flags
+from fivespot.guard import NOT_CLEANED_UP, REFUSALS
 from fivespot.lending.kinds import SCHEDULED_MACHINES
 from fivespot.runtime import Key
 from fivespot.runtime.resources import CLUSTER_ROLE_BINDINGS, DEPLOYMENTS, PODS
@@ -119,6 +120,42 @@ def test_a_server_that_fails_only_in_its_second_lending_does_not_pass(theatre):
     theatre.meanwhile(break_after_the_first())
     code, outcomes = theatre.rehearse("lab-1")
     assert (code, outcomes["lab-1"]["round"], outcomes["lab-1"]["step"]) == (1, 2, "join")
+
+
+async def miss_clean_up(theatre, lending):
+    """Let sshd not answer during one hand-back, of which k0smotron tells nobody."""
+    await theatre.until(lambda: len(theatre.created(PODS)) > lending)
+    theatre.host(1).fail("sshd down")
+    while await theatre.client.list(STAND_INS.machine, "default"):
+        await asyncio.sleep(0.25)
+    theatre.host(1).recover()
+
+
+@pytest.mark.long(in_ci=[0])
+@pytest.mark.contract("H2")
+@pytest.mark.parametrize("guarded", [False, True])
+def test_a_server_fails_if_its_second_join_finds_the_node_of_the_first(theatre, tmp_path, guarded):
+    theatre.lend({}, enforceOnHost=guarded)
+    post = theatre.rig.do(theatre.lab.turn_messages_on(tmp_path))
+    theatre.meanwhile(miss_clean_up(theatre, 1))
+    code, outcomes = theatre.rehearse("lab-1")
+    outcome = outcomes["lab-1"]
+    assert (code, outcome["result"], outcome["round"]) == (1, "failed", 2)
+    assert (REFUSALS[NOT_CLEANED_UP].cause in outcome["cause"], "cleanUpCommands" in advice(outcome)) == (True, True)
+    assert (theatre.host(1).node, theatre.left(), json.loads(theatre.result.stdout)["warnings"]) == ("", [], [])
+    theatre.lab.until(1, "19:05")
+    assert (theatre.lent(), post.inboxes) == ([1], {})
+
+
+@pytest.mark.contract("H2")
+def test_a_pass_says_that_the_last_clean_up_is_unchecked_and_the_next_rehearsal_makes_up_for_it(theatre):
+    theatre.lend({}, enforceOnHost=False)
+    theatre.meanwhile(miss_clean_up(theatre, 2))
+    assert (theatre.rehearse("lab-1")[0], theatre.lent()) == (0, [1])
+    [warning] = json.loads(theatre.result.stdout)["warnings"]
+    again = theatre.rig.run("rehearse lab-1 --yes")
+    assert (again.exit_code, theatre.lent()) == (0, [])
+    assert ("last clean-up" in warning, "last clean-up" in again.stdout) == (True, True)
 
 
 @pytest.mark.contract("H7")
@@ -252,7 +289,7 @@ def test_forty_servers_take_less_than_twice_the_time_of_one(theatre):
     times = [theatre.seconds]
     for name, servers in (("lab-1", 1), ("sms/lab", 40)):
         code, outcomes = theatre.rehearse(name)
-        assert (code, len(outcomes), json.loads(theatre.result.stdout)["warnings"]) == (0, servers, [])
+        assert (code, len(outcomes), "--concurrency" in theatre.result.output) == (0, servers, False)
         times.append(theatre.seconds)
     assert times[2] - times[1] < 2 * (times[1] - times[0])
 

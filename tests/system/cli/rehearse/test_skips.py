@@ -108,7 +108,7 @@ def test_a_server_whose_schedule_is_misspelt_passes_with_a_warning(theatre):
     theatre.lend({})
     theatre.edit_template(schedule={"name": "nigths"})
     assert theatre.rehearse("lab-1")[0] == 0
-    [warning] = json.loads(theatre.result.stdout)["warnings"]
+    warning, _last_clean_up = json.loads(theatre.result.stdout)["warnings"]
     assert "nigths" in theatre.lab.run(warning.rpartition(": ")[2])
 
 

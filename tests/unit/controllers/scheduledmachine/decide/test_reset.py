@@ -6,6 +6,7 @@ import subprocess
 
 import pytest
 
+from fivespot.api import names
 from fivespot.controllers.scheduledmachine.decide.children import build_embedded
 from fivespot.guard import Target, clean_up_command
 from fivespot.lending.guard_marks import SAMPLE_MARK
@@ -21,7 +22,14 @@ CALLS_A_KUBELET = "   0: 0100007F:9C40 0200007F:280A 01 00000000:00000000 00:000
 
 
 def children(
-    remote=None, kubeadm=None, *, guarded=False, version="v1beta2", kind="KubeadmConfig", host="RemoteMachine"
+    remote=None,
+    kubeadm=None,
+    *,
+    guarded=False,
+    version="v1beta2",
+    kind="KubeadmConfig",
+    host="RemoteMachine",
+    metadata=None,
 ):
     """Return the specs of the bootstrap object and the RemoteMachine."""
     infrastructure = {"apiVersion": f"infrastructure.cluster.x-k8s.io/{version}", "kind": host}
@@ -33,7 +41,7 @@ def children(
         hostID="SN-1",
         handback={"deadline": "0s", "enforceOnHost": guarded},
     )
-    body["metadata"]["uid"] = "uid"
+    body["metadata"] |= {"uid": "uid", **(metadata or {})}
     guard = SAMPLE_MARK if guarded else None
     fields = ("bootstrapSpec", "infrastructureSpec")
     return [build_embedded(body, field, cluster_uid="0d2b", guard=guard)["spec"] for field in fields]
@@ -165,6 +173,17 @@ def test_a_rehearsal_names_the_host_as_its_original_does(labels, name):
     body["metadata"] |= {"uid": "uid", "labels": labels}
     remote = build_embedded(body, "infrastructureSpec", cluster_uid="0d2b")["spec"]
     assert remote["cleanUpCommands"] == [clean_up_command(Target("lab/prod/0d2b", name=name))]
+
+
+@pytest.mark.parametrize("kind", ["KubeadmConfig", "K0sWorkerConfig"])
+@pytest.mark.parametrize("guarded", [True, False])
+def test_only_a_marked_twin_expects_a_clean_server(kind, guarded):
+    twin = {"labels": {names.LABEL_REHEARSAL: "1"}}
+    marked = {"annotations": {names.ANNOTATION_EXPECT_CLEAN: ""}}
+    for metadata, expected in (({}, False), (twin, False), (marked, False), (twin | marked, True)):
+        bootstrap, remote = children(kind=kind, guarded=guarded, metadata=metadata)
+        [clear] = re.findall(r"fivespot-host clear [^|]*", str(bootstrap))
+        assert ("expect-clean=yes" in clear.split(), "expect-clean" in str(remote)) == (expected, False)
 
 
 @pytest.mark.parametrize(
