@@ -37,7 +37,7 @@ _SUDO: Final = "sudo -n true"
 _READ_LOG: Final = "the log of the provider's Pod names the command that has failed; to find that Pod"
 _PROVIDER_PODS: Final = "kubectl get pods -A -l cluster.x-k8s.io/provider"
 JOIN_ERRORS: Final = {
-    r"sudo required": JoinError(
+    r"sudo required|no supported sudo method|stat command not found": JoinError(
         "the SSH user may not use sudo without a password",
         f"allow that in the server's sudoers; {_CHECK_SUDO}",
         _SUDO,
@@ -75,7 +75,8 @@ JOIN_ERRORS: Final = {
         )
     ),
 }
-"""The first match counts. An upload runs commands too, so its error can have an exit status.
+"""The first match counts. An upload runs commands too, so its error can have an exit status. From k0smotron 2.3.2
+on, an upload begins by probing ``stat`` through sudo, and blames ``stat`` if that fails.
 
 The steps are those of k0smotron's ssh_provisioner.go, and what follows them comes from its SSH library and from Go."""
 

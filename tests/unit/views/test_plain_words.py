@@ -6,6 +6,7 @@ from fivespot.api.names import ANNOTATION_RECEIPT_HOOK
 from fivespot.views.plain_words import plain, plain_but_for_errors
 
 SAYS = "RemoteMachine gpu-7 is not provisioned, and its provider says: failed to provision RemoteMachine:"
+OPEN = "failed to upload file: failed to open remote file for writing"
 DIAL = "failed to connect to host: not connected: client connect: ssh dial: dial tcp"
 HOOKS = "Waiting for pre-terminate hooks to succeed (hooks: {})"
 BACKUP = "pre-terminate.delete.hook.machine.cluster.x-k8s.io/backup"
@@ -20,6 +21,8 @@ BACKUP = "pre-terminate.delete.hook.machine.cluster.x-k8s.io/backup"
         (f"{DIAL}: lookup gpu-7.lab.test on 10.96.0.10:53: no such host", "DNS"),
         ("failed to upload file: failed to create directory: Process exited with status 1", "sudo"),
         ("failed to upload file: can't access stat command: sudo error: sudo required: user is not root", "password"),
+        (f"{OPEN}: stat command not found or unsupported stat implementation", "password"),
+        ("failed to run command: start command: no supported sudo method found", "password"),
         ("failed to upload file: failed to write to remote file: write: broken pipe", "copied"),
         (f"{DIAL}: lookup gpu-7.lab.test on 10.96.0.10:53: read udp 10.96.0.10:53: i/o timeout", "DNS"),
         ("failed to parse ssh key: ssh: no key found", "Secret"),
