@@ -10,7 +10,6 @@ from typing import Final, NamedTuple, Protocol
 
 from fivespot.api import names
 from fivespot.lending.kinds import OPTIONAL, LendableKind, ScheduleId
-from fivespot.providers.composite.member_kinds import MARKET
 from fivespot.runtime import ApiError, Discovery, ForbiddenError, GroupKind, Key, Object, Resource
 from fivespot.runtime.client.discovery import GroupServed
 from fivespot.runtime.errors import KindNotServedError
@@ -146,9 +145,10 @@ async def with_fault_below(reader: ClusterReader, top: ScheduleSummary, now: dat
         asked.update(wanted)
         level = list(filter(None, await map_concurrently(read, wanted)))
         found |= {each.id: each for each in level}
-    kept = list(margins(top.id, {each.id: each.margin_terms for each in (top, *found.values())}))
-    markets = tuple(found[each.before] for each in kept if each.before.kind == MARKET)
-    return replace(top, fault_below=fault_below(top, found, now), margin=min(kept, default=None), markets=markets)
+    schedules = {top.id: top, **found}
+    kept = list(margins(top.id, {each.id: each.margin_terms for each in schedules.values()}))
+    exclusions = tuple(schedules[each.before] for each in kept)
+    return replace(top, fault_below=fault_below(top, found, now), margin=min(kept, default=None), exclusions=exclusions)
 
 
 async def sources_of(reader: ClusterReader, kind: str, obj: Object) -> list[ScheduleId]:

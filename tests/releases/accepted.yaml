@@ -8,5 +8,7 @@ harmless:
 
 # By the first words of their step under "Before you upgrade" in the changelog.
 breaks:
+  If your nodes have the image of `rehearse` only under another full name:
+    - "no longer so: fivespot rehearse --image defaults to busybox:1.37"
   If you follow one of the exchanges below:
     - "CapitalMarketsSchedule stored/london has next 2026-01-06T16:55:00Z, not 2026-01-06T16:45:00Z"

@@ -9,7 +9,7 @@ import shutil
 import sys
 import textwrap
 from collections.abc import Callable, Iterator, Sequence
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from itertools import pairwise, zip_longest
 from pathlib import Path
 from typing import Final, TextIO
@@ -154,7 +154,9 @@ def progress() -> Iterator[Callable[[str], None]]:
 
     def show(step: str) -> None:
         if sys.stderr.isatty():
-            click.echo(f"\r\x1b[K{step}", err=True, nl=False)
+            # The terminal may close at any moment, and the work may have to go on.
+            with suppress(OSError):
+                click.echo(f"\r\x1b[K{step}", err=True, nl=False)
 
     try:
         yield show

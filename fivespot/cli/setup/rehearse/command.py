@@ -2,8 +2,10 @@
 
 from __future__ import annotations
 
+import signal
 import sys
 from collections.abc import Awaitable, Callable, Sequence
+from contextlib import suppress
 from datetime import timedelta
 from typing import Final, TypeVar
 
@@ -27,7 +29,9 @@ from .render import render
 T = TypeVar("T")
 
 _LONGEST: Final = timedelta(hours=24)
-_EXIT_FAILED, _EXIT_INCOMPLETE, _EXIT_CANCELLED = 1, 3, 130
+_EXIT_FAILED, _EXIT_INCOMPLETE = 1, 3
+_EXIT_BY_SIGNAL: Final = 128
+"""A shell reports this plus the number of the signal."""
 
 
 def rehearse(
@@ -66,24 +70,33 @@ def rehearse(
         session.snapshot.prefer_lists(plan.namespace)
         current = await read_plan(session, workload, agreed, plan.end)
         if not current.candidates:
-            return Finished(current.skipped, cancelled=False)
-        outcomes, cancelled = await run_rehearsal(session, workload, current, image, show)
-        return Finished([*current.skipped, *outcomes], cancelled)
+            return Finished(current.skipped)
+        outcomes, stopped_by = await run_rehearsal(session, workload, current, image, show)
+        return Finished([*current.skipped, *outcomes], stopped_by)
 
     try:
         plan, zone = connected(announce, FLEET_LIMIT)
         if plan.candidates and not yes:
             _confirm()
         with progress() as show:
-            finished = connected(run, None) if plan.candidates else Finished([], cancelled=False)
+            finished = connected(run, None) if plan.candidates else Finished([])
     except (KeyboardInterrupt, click.Abort):
-        sys.exit(_EXIT_CANCELLED)
+        sys.exit(_EXIT_BY_SIGNAL + signal.SIGINT)
     outcomes = sorted([*plan.skipped, *finished.outcomes], key=lambda each: natural(each.machine))
+    if finished.stopped_by is None:
+        _print(outcomes, plan, zone, output)
+        sys.exit(_exit_code(outcomes))
+    # The signal may have taken the terminal, or the other end of a pipe.
+    with suppress(OSError):
+        _print(outcomes, plan, zone, output)
+    sys.exit(_EXIT_BY_SIGNAL + finished.stopped_by)
+
+
+def _print(outcomes: Sequence[Outcome], plan: Plan, zone: Zone, output: str) -> None:
     if output == "json":
         echo_json({"servers": [each.to_json() for each in outcomes], "warnings": [*plan.warnings, *caveats(outcomes)]})
     else:
         click.echo(render(outcomes, zone, text_width()), nl=False, color=colours())
-    sys.exit(_EXIT_CANCELLED if finished.cancelled else _exit_code(outcomes))
 
 
 async def _announce(session: Session, workload: Session, plan: Plan) -> Zone:

@@ -38,8 +38,9 @@ class _Options(TypedDict):
 )
 @click.option(
     "--image",
-    default="busybox:1.37",
-    show_default=True,
+    # CRI-O refuses a short name if it could be of several registries.
+    default="docker.io/library/busybox:1.37",
+    show_default="Docker Hub's busybox:1.37",
     envvar="FIVESPOT_REHEARSAL_IMAGE",
     metavar="IMAGE",
     help="Image of the Pods, with BusyBox's httpd and nc.",
@@ -70,12 +71,11 @@ def rehearse(**options: Unpack[_Options]) -> None:
     message.
 
     It takes only RemoteMachines with an address. It skips a server that is lent, reclaimed, held or disabled, has the
-    kill switch, is booked or opens within --for, or checks its machine-name in preKubeadmCommands. If such a cause
-    arises meanwhile, the server is handed back at once. It also skips a server whose schedule excludes a market that
-    trades within --for.
+    kill switch, or is booked or opens within --for. If such a cause arises meanwhile, the server is handed back at
+    once. It also skips a server if its schedule excludes trading hours or a change freeze that fall within --for.
 
-    Ctrl-C hands all servers back and cleans up. It first gives a join that is under way three minutes to end. If the
-    command is killed, doctor and the next run find what is left.
+    Ctrl-C hands all servers back and cleans up, and so do SIGTERM and the closing of the terminal. A join that is under
+    way first gets three minutes to end. If the command is killed, doctor and the next run find what is left.
 
     \b
     You need these rights, all but the last in the servers' namespace:
@@ -87,7 +87,7 @@ def rehearse(**options: Unpack[_Options]) -> None:
       list on Nodes
 
     Exit codes: 0 all passed, 1 a server failed, 2 the rehearsal could not begin, 3 none failed but one was skipped or
-    interrupted, 130 Ctrl-C.
+    interrupted, 130 Ctrl-C, 129 the terminal has closed, 143 SIGTERM.
     """
     from .command import rehearse as run
 

@@ -13,10 +13,11 @@ from fivespot.lending.former_names import is_leaving
 from fivespot.lending.inputs import evaluate_controls, with_host
 from fivespot.lending.problems import Code
 from fivespot.lending.server_view import Servers, binding_of
-from fivespot.lending.status import items_at, mapping_at, text_at
+from fivespot.lending.status import mapping_at, text_at
+from fivespot.providers.composite.member_kinds import MARKET
 from fivespot.runtime import Key, Object
 from fivespot.runtime.objects import rfc3339
-from fivespot.views.explanation.verdict import Remedy, edit_spec
+from fivespot.views.explanation.verdict import Remedy
 from fivespot.views.summaries import LendingSummary, ScheduleSummary
 
 from .outcome import Cause
@@ -34,10 +35,6 @@ def unsuitable(machine: Object) -> Cause | None:
     has_address = text_at(infrastructure, "spec", "address") and not text_at(infrastructure, "spec", "pool")
     if infrastructure.get("kind") != REMOTE_MACHINE or not has_address:
         return Cause("NoAddress", f"it is no {REMOTE_MACHINE} with an address, so a copy might get another server")
-    if any("machine-name=" in str(each) for each in items_at(spec, "bootstrapSpec", "spec", "preKubeadmCommands")):
-        advice = "give each host a hostID, prepare the servers again, and remove that check"
-        message = "its preKubeadmCommands check the machine-name, which is another one in a rehearsal"
-        return Cause("MachineNameCheck", message, (edit_spec("EditSpec", advice, machine.head),))
     return None
 
 
@@ -95,12 +92,18 @@ def opens(machine: LendingSummary, schedule: ScheduleSummary | None, end: dateti
     return Cause("OpensSoon", f"{message}; give a shorter time, or rehearse after the next close")
 
 
-def trades(schedule: ScheduleSummary | None, end: datetime) -> Cause | None:
-    """Return a market for which the schedule keeps a server at home, and that may trade before the end."""
-    for market in schedule.markets if schedule is not None else ():
-        if market.active is not False or (market.next is not None and market.next < end):
-            message = f"{market.id.label} may be in session within --for; rehearse outside its trading hours"
+def excluded(schedule: ScheduleSummary | None, end: datetime) -> Cause | None:
+    """Return a market or a change freeze for which the schedule may keep a server at home before the end."""
+    for each in schedule.exclusions if schedule is not None else ():
+        in_force = each.active in (None, each.margin_terms.guards_while)
+        if not in_force and (each.next is None or each.next >= end):
+            continue
+        if each.id.kind == MARKET:
+            message = f"{each.id.label} may be in session within --for; rehearse outside its trading hours"
             return Cause("TradingHours", message)
+        why = Remedy("ExplainSchedule", "for its times", f"fivespot why {each.id}")
+        message = f"{each.id.label} may have a change freeze in force within --for; rehearse outside its freezes"
+        return Cause("ChangeFreeze", message, (why,))
     return None
 
 

@@ -29,7 +29,7 @@ from fivespot.views.summaries import summarize_machine, summarize_schedule
 from fivespot.views.wording import listed
 
 from .network import OTHER_CLUSTER, permanent_node
-from .obstacles import claimed, in_use, not_made, opens, siblings_of, trades, unsuitable
+from .obstacles import claimed, excluded, in_use, not_made, opens, siblings_of, unsuitable
 from .outcome import Cause, Outcome, Result
 from .twin import Run, handback_start, twin_key, twin_of
 
@@ -86,7 +86,7 @@ async def read_plan(session: Session, workload: Session, targets: Sequence[str],
     cluster = _only("Clusters", [text_at(obj.decode(truncate=True), "spec", "clusterName") for obj in originals])
     await _check_cluster(session, workload, Key(namespace, cluster))
     await _check_admission(session, originals, plan.end)
-    node = permanent_node(await workload.objects(NODES, None), await _lent_nodes(session, namespace))
+    node = permanent_node(await workload.objects(NODES, None), await _all_machines(session, namespace))
     warnings = (*_without_verdict(originals), *await _too_few_workers(session, len(originals)))
     return plan._replace(peer_node=node, warnings=warnings)
 
@@ -140,7 +140,7 @@ async def _obstacle(session: Session, obj: Object, others: Sequence[Object], pla
         schedule = None
         if found is not None:
             schedule = await with_fault_below(session, summarize_schedule(lender.schedule.kind, found), now)
-        if cause := opens(lender, schedule, plan.end) or trades(schedule, plan.end):
+        if cause := opens(lender, schedule, plan.end) or excluded(schedule, plan.end):
             return cause
     return None
 
@@ -199,12 +199,11 @@ async def _check_cluster(session: Session, workload: Session, key: Key) -> None:
             raise ConfigError(f"Cluster {key} is not the cluster at {workload.connection.server}; {OTHER_CLUSTER}")
 
 
-async def _lent_nodes(session: Session, namespace: str) -> set[str]:
+async def _all_machines(session: Session, namespace: str) -> list[Object]:
     try:
-        machines = await session.machines(None)
+        return await session.machines(None)
     except ForbiddenError:
-        machines = await session.machines(namespace)
-    return {summarize_machine(obj).status.node for obj in machines}
+        return await session.machines(namespace)
 
 
 async def _too_few_workers(session: Session, servers: int) -> tuple[str, ...]:

@@ -4,7 +4,10 @@ from __future__ import annotations
 
 import asyncio
 import secrets
-from collections.abc import Callable, Sequence
+import signal
+import sys
+from collections.abc import Callable, Iterator, Sequence
+from contextlib import contextmanager, suppress
 from typing import NamedTuple
 
 from fivespot.cli.shared.cluster.rehearsals import OF_REHEARSALS, FoundRehearsal, find_rehearsals
@@ -22,7 +25,7 @@ from .network import peer_pod
 from .outcome import Ended, Outcome
 from .plan import Plan
 from .rounds import ROUNDS, Rounds
-from .stage import LOOK_INTERVAL, Stage
+from .stage import LOOK_INTERVAL, Cancellation, Stage
 from .twin import Run, twin_key
 
 
@@ -49,14 +52,16 @@ async def find_earlier(session: Session, workload: Session, plan: Plan) -> Earli
 
 
 class Finished(NamedTuple):
+    """:param stopped_by: the signal that has ended the rehearsal early."""
+
     outcomes: list[Outcome]
-    cancelled: bool
+    stopped_by: signal.Signals | None = None
 
 
 async def run_rehearsal(
     session: Session, workload: Session, plan: Plan, image: str, show: Callable[[str], None]
 ) -> Finished:
-    """Rehearse the plan's candidates. The first cancellation, which is what Ctrl-C causes, lets them clean up.
+    """Rehearse the plan's candidates. After the first Ctrl-C, SIGTERM or SIGHUP they still clean up.
 
     :param show: receives the progress.
     :raises ConfigError: the peer does not start, so no server was lent.
@@ -77,26 +82,56 @@ async def run_rehearsal(
         machines.subscribe(stage.index)
         work = asyncio.create_task(_with_peer(stage, plan, earlier, show))
         try:
-            await _wait_through_ctrl_c(stage, work, show)
+            await _wait_through_signals(stage, work, show)
         finally:
             work.cancel()
     # Outside of the caches, whose task groups would wrap an error.
-    return Finished(work.result(), stage.cancelled is not None)
+    return Finished(work.result(), stage.cancelled.signal if stage.cancelled else None)
 
 
-async def _wait_through_ctrl_c(stage: Stage, work: asyncio.Task[list[Outcome]], show: Callable[[str], None]) -> None:
+async def _wait_through_signals(stage: Stage, work: asyncio.Task[list[Outcome]], show: Callable[[str], None]) -> None:
+    def stop(by: signal.Signals) -> None:
+        # A terminal that closes sends its signal twice, and so does the program timeout.
+        if stage.cancelled is None:
+            stage.cancelled = Cancellation(stage.clock.now(), by)
+            show("")
+            _warn(
+                "handing the servers back, each once its join is over; if you press Ctrl-C now, they are back within "
+                "--for, and fivespot doctor finds what is left"
+            )
+
+    with _on_termination(stop):
+        try:
+            await asyncio.wait([work])
+        except asyncio.CancelledError:
+            # asyncio turns Ctrl-C into this.
+            if stage.cancelled is not None:
+                raise
+            if (task := asyncio.current_task()) is not None:
+                task.uncancel()
+            stop(signal.SIGINT)
+            await asyncio.wait([work])
+
+
+@contextmanager
+def _on_termination(handler: Callable[[signal.Signals], None]) -> Iterator[None]:
+    """Handle SIGTERM and SIGHUP, unless they are ignored. Under nohup, the rehearsal is meant to go on."""
+    loop = asyncio.get_running_loop()
+    signals = () if sys.platform == "win32" else (signal.SIGTERM, signal.SIGHUP)
+    handled = [each for each in signals if signal.getsignal(each) is not signal.SIG_IGN]
+    for each in handled:
+        loop.add_signal_handler(each, handler, each)
     try:
-        await asyncio.wait([work])
-    except asyncio.CancelledError:
-        if (task := asyncio.current_task()) is not None:
-            task.uncancel()
-        stage.cancelled = stage.clock.now()
-        show("")
-        warn(
-            "handing the servers back, each once its join is over; after a second Ctrl-C they are back within --for, "
-            "and fivespot doctor finds what is left"
-        )
-        await asyncio.wait([work])
+        yield
+    finally:
+        for each in handled:
+            loop.remove_signal_handler(each)
+
+
+def _warn(text: str) -> None:
+    """The clean-up has to go on when the terminal, or the other end of a pipe, is gone."""
+    with suppress(OSError):
+        warn(text)
 
 
 async def _with_peer(stage: Stage, plan: Plan, earlier: Earlier, show: Callable[[str], None]) -> list[Outcome]:
@@ -135,7 +170,7 @@ async def _remove_peer(stage: Stage, peer: Head) -> None:
     try:
         await stage.remove(PODS, peer)
     except FivespotError as error:
-        warn(f"Pod {stage.peer} is left, and the next rehearsal finds it: {error}")
+        _warn(f"Pod {stage.peer} is left, and the next rehearsal finds it: {error}")
 
 
 async def _remove_earlier(stage: Stage, plan: Plan, earlier: Earlier) -> dict[str, list[tuple[Resource, Head]]]:

@@ -7,7 +7,8 @@ from collections.abc import Awaitable, Callable
 from contextlib import suppress
 from dataclasses import dataclass, field
 from datetime import datetime, timedelta
-from typing import Final
+from signal import Signals
+from typing import Final, NamedTuple
 
 from fivespot.cli.shared.cluster.session import Session
 from fivespot.lending.server_view import Servers, binding_of
@@ -23,13 +24,19 @@ LOOK_INTERVAL: Final = 1.0
 """Seconds between two looks at the caches, which cost no request."""
 
 
+class Cancellation(NamedTuple):
+    """When the command was told to stop, and by which signal."""
+
+    at: datetime
+    signal: Signals
+
+
 @dataclass(slots=True)
 class Stage:
     """One run of the command.
 
     :param workload: the cluster that the servers join, which has the Pods.
     :param clock: shows the API server's time.
-    :param cancelled: when the user has pressed Ctrl-C.
     """
 
     session: Session
@@ -40,7 +47,7 @@ class Stage:
     machines: Informer
     pods: Informer
     peer: Key
-    cancelled: datetime | None = None
+    cancelled: Cancellation | None = None
     servers: Servers = field(default_factory=Servers)
 
     def index(self, change: Change) -> None:
@@ -51,8 +58,10 @@ class Stage:
             self.servers.put(binding_of(obj))
 
     def check_not_cancelled(self, patience: timedelta = timedelta()) -> None:
-        if self.cancelled is not None and self.cancelled + patience <= self.clock.now():
-            raise Ended(Result.INTERRUPTED, Cause("Cancelled", "you have pressed Ctrl-C"))
+        if self.cancelled is not None and self.cancelled.at + patience <= self.clock.now():
+            signal = self.cancelled.signal
+            message = "you have pressed Ctrl-C" if signal is Signals.SIGINT else f"the command has got {signal.name}"
+            raise Ended(Result.INTERRUPTED, Cause("Cancelled", message))
 
     async def create(self, resource: Resource, body: Json) -> Object:
         return await self._session_of(resource).client.create(resource, body, field_manager=FIELD_MANAGER)

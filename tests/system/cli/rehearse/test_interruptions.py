@@ -1,8 +1,10 @@
 """A rehearsal gives way to openings, owners and Ctrl-C, and ends by itself if its command is killed."""
 
 import asyncio
+import errno
 import shlex
 import signal
+import sys
 
 import pytest
 
@@ -16,6 +18,14 @@ from fivespot.runtime.resources import PODS
 
 SLOW_POD = {"phase": "Pending"}
 OPEN = {"overrides": [{"name": "now", "active": True, "until": "forever"}]}
+
+
+@pytest.fixture(autouse=True)
+def as_in_a_terminal():
+    """The tests may have been started with nohup."""
+    before = signal.signal(signal.SIGHUP, signal.SIG_DFL)
+    yield
+    signal.signal(signal.SIGHUP, before)
 
 
 @pytest.fixture
@@ -104,6 +114,37 @@ def test_ctrl_c_hands_all_servers_back_and_leaves_nothing(lent, tmp_path):
     assert (lent.seconds - times[0] < 60, lent.lent(), lent.left()) == (True, [], [])
     lent.rig.wait(600)
     assert post.inboxes == {}
+
+
+@pytest.mark.long(in_ci=[0])
+@pytest.mark.contract("H6")
+@pytest.mark.parametrize("ending", [signal.SIGHUP, signal.SIGTERM])
+def test_a_signal_that_takes_the_terminal_along_leaves_nothing_either(lent, monkeypatch, ending):
+    def hung_up(_):
+        raise OSError(errno.EIO, "Input/output error")
+
+    async def close_terminal():
+        for stream in (sys.stdout, sys.stderr):
+            monkeypatch.setattr(stream, "write", hung_up)
+        for _ in range(2):
+            assert signal.getsignal(ending) is not signal.SIG_DFL, "it would end the tests"
+            signal.raise_signal(ending)
+            await asyncio.sleep(1)
+
+    times = once_lent(lent, close_terminal, servers=2)
+    assert lent.rig.run("rehearse sms/lab --yes").exit_code == 128 + ending
+    assert (lent.seconds - times[0] < 60, lent.lent(), lent.left()) == (True, [], [])
+
+
+@pytest.mark.long
+def test_under_nohup_a_rehearsal_outlasts_its_terminal(theatre):
+    async def close_terminal():
+        signal.raise_signal(signal.SIGHUP)
+
+    theatre.lend({})
+    once_lent(theatre, close_terminal)
+    signal.signal(signal.SIGHUP, signal.SIG_IGN)
+    assert theatre.rehearse("lab-1")[0] == 0
 
 
 @pytest.mark.contract("H6")

@@ -224,6 +224,15 @@ def test_no_second_join_is_begun_that_would_have_to_be_called_off(theatre):
     assert theatre.rig.run("why lab-1").exit_code == 0
 
 
+def test_the_default_image_has_a_full_name(theatre):
+    """CRI-O refuses a short name if several registries are to be searched."""
+    theatre.lend({})
+    theatre.recorder.pod_status = {"rehearsal-": {"phase": "Failed"}}
+    theatre.rig.refusal("rehearse lab-1 --yes")
+    registry, _, path = theatre.created(PODS)[0]["spec"]["containers"][0]["image"].partition("/")
+    assert ("." in registry, "busybox" in path) == (True, True)
+
+
 def test_a_peer_that_does_not_start_blames_no_server(theatre):
     theatre.lend({})
     theatre.recorder.pod_status = {"rehearsal-": waiting("ErrImagePull")}

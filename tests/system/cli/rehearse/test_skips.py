@@ -1,6 +1,9 @@
 """``rehearse`` writes nothing for a server that it must not lend, without consent, or without its rights."""
 
+import asyncio
 import json
+from datetime import timedelta
+from functools import partial
 
 import pytest
 
@@ -9,18 +12,23 @@ from fivespot.apiserver import StatusError
 from fivespot.apiserver.verbs.reviews import Reviews
 from fivespot.cli.setup.demo.sample import HOURS, MARKET, STAND_INS, embedded_spec
 from fivespot.controllers.scheduledmachineset import SETS
+from fivespot.lending.child_kinds import MACHINE_NAME_LABEL
 from fivespot.lending.kinds import SCHEDULED_MACHINES
 from fivespot.providers.manual.provider import MANUAL_SCHEDULES
 from fivespot.providers.registry import shipped_provider, shipped_resource
+from fivespot.providers.sdk import build_controller
+from fivespot.runtime.objects import rfc3339
 from fivespot.runtime.resources import NODES, PODS
 from fivespot.testing.cluster.rights import Rights
-from fivespot.testing.clusterapi import SIMULATED
+from fivespot.testing.clusterapi import SIMULATED, SIMULATED_LABEL
 from fivespot.testing.clusterapi.core import CLUSTERS
 from fivespot.testing.faults import Rule
+from system.cli.lab import address
 
 pytestmark = pytest.mark.contract("H3")
 
-OLD_CHECK = 'grep -Eiq "machine-name=$(hostname -s)(,|$)" /run/kubeadm/kubeadm-join-config.yaml || exit 99'
+FREEZE = shipped_resource("ChangeFreezeSchedule")
+COMPOSITE = shipped_resource("CompositeSchedule")
 
 
 def reasons(theatre, arguments):
@@ -53,17 +61,65 @@ def test_a_server_that_somebody_has_claimed_is_skipped(theatre):
 
 
 def test_a_server_is_skipped_while_the_market_trades_that_its_schedule_excludes(theatre):
-    composites = shipped_resource("CompositeSchedule")
     # Its controller does not run, so only the market's own status can tell.
-    theatre.rig.do(theatre.rig.cluster.install(shipped_provider(composites.kind).definition()))
+    theatre.rig.do(theatre.rig.cluster.install(shipped_provider(COMPOSITE.kind).definition()))
     theatre.lend({})
     theatre.rig.of(MARKET, "xetra").add({"exchange": "XETR"})
-    theatre.rig.of(composites, "closed").add({"not": [{"kind": MARKET.kind, "name": "xetra"}]})
-    reference = {"apiVersion": composites.api_version, "kind": composites.kind, "name": "closed"}
+    theatre.rig.of(COMPOSITE, "closed").add({"not": [{"kind": MARKET.kind, "name": "xetra"}]})
+    reference = {"apiVersion": COMPOSITE.api_version, "kind": COMPOSITE.kind, "name": "closed"}
     theatre.rig.of(SETS, "lab").edit(template={"spec": {"schedule": reference}})
     theatre.lab.until(1, "12:30")
     theatre.recorder.requests.clear()
     assert reasons(theatre, "lab-1") == {"lab-1": "TradingHours"}
+
+
+def add_freeze(theatre, begins, **spec):
+    """Add a freeze from a number of minutes after now, and run the controllers of freezes and composites."""
+    cluster = theatre.rig.cluster
+    providers = [shipped_provider(kind.kind) for kind in (FREEZE, COMPOSITE)]
+
+    async def start():
+        await cluster.install(*(each.definition() for each in providers))
+        return cluster.clock.now()
+
+    async def run_controllers():
+        async with cluster.manager(*(partial(build_controller, each) for each in providers), name="freezes"):
+            await asyncio.sleep(120)
+
+    begin = theatre.rig.do(start()) + timedelta(minutes=begins)
+    theatre.meanwhile(run_controllers())
+    freeze = {"from": rfc3339(begin), "until": rfc3339(begin + timedelta(days=2))}
+    theatre.rig.of(FREEZE, "audit").add({"freezes": [freeze], **spec})
+
+
+AUDIT, NIGHTS = {"kind": FREEZE.kind, "name": "audit"}, {"kind": HOURS.kind, "name": "nights"}
+
+
+@pytest.mark.long(in_ci=[0, 1])
+@pytest.mark.parametrize(
+    ("begins", "spec", "rule", "is_skipped"),
+    [
+        (20, {}, {"all": [NIGHTS, AUDIT]}, True),
+        (-60, {}, None, True),
+        (-60, {}, {"all": [NIGHTS, AUDIT]}, True),
+        (-60, {"activeDuring": True}, {"all": [NIGHTS], "not": [AUDIT]}, True),
+        (60, {}, {"all": [NIGHTS, AUDIT]}, False),
+        (-60, {"activeDuring": True}, {"all": [NIGHTS, AUDIT]}, False),
+    ],
+)
+def test_a_server_is_skipped_during_a_freeze_that_its_schedule_excludes(theatre, begins, spec, rule, is_skipped):
+    theatre.lend({})
+    add_freeze(theatre, begins, **spec)
+    if rule:
+        theatre.rig.of(COMPOSITE, "thawed").add(rule)
+    theatre.edit_template(schedule={"kind": COMPOSITE.kind, "name": "thawed"} if rule else AUDIT)
+    theatre.rig.wait(120)
+    outcome = theatre.rehearse("lab-1")[1]["lab-1"]
+    if is_skipped:
+        assert (outcome["reason"], "audit" in outcome["cause"], theatre.writes()) == ("ChangeFreeze", True, [])
+        assert "audit" in theatre.rig.run(outcome["remedies"][0]["command"].removeprefix("fivespot ")).stdout
+    else:
+        assert outcome["result"] == "passed"
 
 
 def test_a_server_is_skipped_from_shortly_before_its_night_until_it_is_back(theatre):
@@ -84,13 +140,10 @@ def test_an_opening_or_a_booking_after_the_end_is_no_obstacle(theatre):
 
 
 def test_a_spec_that_no_twin_could_lend_is_skipped(theatre):
-    theatre.lend({}, {}, {})
+    theatre.lend({}, {})
     theatre.copy("lab-1", "cloud", on=False, infrastructureSpec=embedded_spec(SIMULATED.machine, {"address": "a"}))
     theatre.copy("lab-2", "pooled", on=False, infrastructureSpec=embedded_spec(STAND_INS.machine, {"pool": "racks"}))
-    checking = embedded_spec(STAND_INS.bootstrap, {"preKubeadmCommands": [OLD_CHECK]})
-    theatre.copy("lab-3", "checking", on=False, bootstrapSpec=checking)
-    expected = {"cloud": "NoAddress", "pooled": "NoAddress", "checking": "MachineNameCheck"}
-    assert reasons(theatre, "cloud pooled checking") == expected
+    assert reasons(theatre, "cloud pooled") == {"cloud": "NoAddress", "pooled": "NoAddress"}
 
 
 def test_a_set_does_not_pass_while_a_host_has_no_member(theatre):
@@ -202,9 +255,25 @@ def test_what_would_fail_every_server_is_refused_ahead(theatre):
     assert theatre.writes() == []
 
 
-def test_the_peer_never_runs_on_a_lent_node(theatre):
-    theatre.lend({}, {})
+def add_node(theatre, name, *, joined_as=None, at=None, **spec):
+    labels = {SIMULATED_LABEL: "", **({MACHINE_NAME_LABEL: joined_as} if joined_as else {})}
+    addresses = [{"type": "InternalIP", "address": at}] if at else []
+    status = {"addresses": addresses, "conditions": [{"type": "Ready", "status": "True"}]}
+    theatre.rig.do(
+        theatre.client.create(NODES, {"metadata": {"name": name, "labels": labels}, "spec": spec, "status": status})
+    )
+
+
+def test_the_peer_runs_neither_on_a_lent_node_nor_on_a_server_that_should_be_back(theatre):
+    theatre.lend({}, {}, {}, {}, {})
+    theatre.rig.of(NODES, "permanent", "").edit(unschedulable=True)
+    tainted = [{"key": "node-role.kubernetes.io/control-plane", "effect": "NoSchedule"}]
+    add_node(theatre, "master", joined_as="master", providerID="remote-machine://192.0.2.1:22", taints=tainted)
+    add_node(theatre, "registered-again", joined_as="no-longer-listed")
+    add_node(theatre, "never-deleted", joined_as="lab-3", providerID="remote-machine://desk:22")
+    add_node(theatre, "lab-4")
+    add_node(theatre, "other-distribution", at=address(5))
     theatre.copy("lab-2", "always", on=True)
     theatre.rig.wait(120)
     assert theatre.rehearse("lab-1")[0] == 0
-    assert theatre.created(PODS)[0]["spec"]["nodeName"] == "permanent"
+    assert theatre.created(PODS)[0]["spec"]["nodeName"] == "master"
