@@ -22,6 +22,7 @@ def _kubeadm_paths(spec: Mapping[str, Any]) -> list[tuple[str, object]]:
     flags = kubeadm_flags(spec)
     return [
         ("socket", field_at(spec, "joinConfiguration.nodeRegistration.criSocket")),
+        ("ca-file", field_at(spec, "joinConfiguration.caCertPath")),
         *((name, flags.get(flag)) for flag, name in _KUBEADM_FLAGS.items()),
     ]
 

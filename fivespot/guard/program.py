@@ -13,9 +13,10 @@ UNPACK: Final = "base64 -d | gzip -d"
 """Turns the concatenated parts into the script. k0smotron ignores a file's ``encoding`` and ``append``."""
 
 _SOURCES: Final = Path(__file__).with_name("host")
-_ONLY_WITH_GUARD: Final = frozenset({"cluster.sh", "service.sh", "arm.sh", "owner.sh"})
+_ONLY_WITH_GUARD: Final = frozenset({"memory.sh", "cluster.sh", "service.sh", "arm.sh", "owner.sh"})
 _INCLUSION: Final = re.compile(r"^\. \./(\S+)\n", re.MULTILINE)
-_COMMENT: Final = re.compile(r"^ *#(?: .*)?\n", re.MULTILINE)
+_ONLY_FOR_READERS: Final = re.compile(r"^ *(?:#(?: .*)?)?\n|^(?:    )+|(?<= )\\\n", re.MULTILINE)
+"""Comments, empty lines, indentation, and the line breaks within a command."""
 _PART_LENGTH: Final = 10_200
 """A file of a KubeadmConfig may have 10,240 characters."""
 
@@ -31,7 +32,7 @@ def program_parts(*, guarded: bool) -> tuple[str, ...]:
     def included(line: re.Match[str]) -> str:
         return f"\n{_read(line[1])}\n" if guarded or line[1] not in _ONLY_WITH_GUARD else ""
 
-    script = _COMMENT.sub("", _INCLUSION.sub(included, _read("fivespot-host")))
+    script = _ONLY_FOR_READERS.sub("", _INCLUSION.sub(included, _read("fivespot-host")))
     packed = base64.b64encode(gzip.compress(script.encode(), mtime=0)).decode()
     return tuple(f"{packed[start : start + _PART_LENGTH]}\n" for start in range(0, len(packed), _PART_LENGTH))
 

@@ -54,7 +54,7 @@ check_settings() {
 
 check_host() {
     has_systemd || refuse 171 "the guard needs systemd"
-    need_programs systemctl curl od
+    need_programs systemctl curl
     # Without it, the kubelet would start at every boot.
     systemd_has_exec_condition || refuse 172 "the guard needs a systemd that has ExecCondition"
     # k0s brings its own containerd. kubeadm takes whichever runtime it finds.

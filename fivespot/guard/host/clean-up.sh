@@ -2,6 +2,7 @@
 
 # Seconds. k0smotron would wait for ever, with one of the five workers that all servers share.
 UNDO_LIMIT=105
+CLEAN_UP="sh $STATE_DIR/fivespot-host clean-up"
 
 # The provider's command. k0smotron may run it twice, and also runs it after a join that was refused.
 clean_up() {
@@ -14,14 +15,12 @@ clean_up() {
         return 0
     fi
     undo_in_time
-    # k0smotron uploads the token before a join, so only this command may remove it.
-    if [ "$UNIT" = k0sworker.service ] && { reset_is_due || ! has_join_files; }; then
-        pick "$settings" token-file /etc/k0s.token && rm -f "$ROOT$fact"
-    fi
+    # The provider uploads the token before a join, so only this command may remove it.
+    if reset_is_due || ! has_join_files; then rm -f "$TOKEN_FILE"; fi
     if reset_is_due; then
         # The guard clears the network once somebody has run the reset.
         [ "$window" = none ] || ask_systemd start --no-block fivespot-guard.service
-        log "the clean-up has failed; to try again, run: sh $STATE_DIR/fivespot-host clean-up"
+        log "the clean-up has failed; to try again, run: $CLEAN_UP"
         return 1
     fi
     # The guard stays for the owner's commands. After a failure, the next join needs the record for another try.
@@ -39,12 +38,16 @@ undo_lending() {
     load_lending || return 0
     mkdir -p "$RUN_DIR"
     stop_guard
+    # A provider that breaks a join off leaves it running.
+    if has_our_mark; then kill_all join; fi
     if has_join_files && kubelet_is_ours; then
+        # Releases up to 0.12.0, and joins without this script, have recorded no entries.
+        [ -d "$OWNERS_DIR" ] || print_kubelet_entries | record_older_as_owners
+        record_kubelet_folders
         remember resetting yes
-        remove_credentials
+        print_credentials | without_owners | with_each_line rm -f
     fi
     end_lending removed
-    # A reset can harm the owner's network namespaces, so it is run only on a node that is proven to be ours.
     if reset_is_due; then reset_node; fi
     if ! reset_is_due && has_our_mark; then rm -f "$MARK"; fi
     clear_network

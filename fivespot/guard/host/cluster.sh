@@ -5,10 +5,9 @@ LABEL=5spot.node.cluster.x-k8s.io/stop-at
 ANSWER=$RUN_DIR/answer
 
 # Print the Node's name, which need not be the host's. The certificate's subject has it after "system:node:".
-# In the certificate's encoding, the byte before that text is its length. This saves the need for openssl.
+# In the certificate's encoding, the byte before that text is its length.
 node_name() {
-    sed -n '/BEGIN CERTIFICATE/,/END CERTIFICATE/{ /END CERTIFICATE/q; /BEGIN CERTIFICATE/!p; }' "$CERTIFICATE" |
-        base64 -d | od -A n -v -t u1 | awk '
+    print_certificate_bytes <"$CERTIFICATE" | awk '
         {
             for (i = 1; i <= NF; i++) {
                 byte[++count] = $i
@@ -23,17 +22,15 @@ node_name() {
         }'
 }
 
-kubeconfig_value() { awk -v key="$1:" '$1 == key { gsub(/"/, ""); print $2; exit }' "$KUBELET_CONF"; }
-
 # Set $node_url and $authority from the kubelet's files.
 find_node() {
     name=$(node_name) || return 1
-    server=$(kubeconfig_value server)
+    server=$(print_yaml_value server <"$KUBELET_CONF")
     [ -n "$server" ] || return 1
-    authority=$(kubeconfig_value certificate-authority)
+    authority=$(print_yaml_value certificate-authority <"$KUBELET_CONF")
     if [ -z "$authority" ]; then
         authority=$RUN_DIR/ca.crt
-        kubeconfig_value certificate-authority-data | base64 -d >"$authority" || return 1
+        print_embedded_authority <"$KUBELET_CONF" >"$authority" || return 1
     fi
     node_url=${server%/}/api/v1/nodes/$name
 }

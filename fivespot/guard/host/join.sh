@@ -1,4 +1,4 @@
-# What the bootstrap data runs before the join. If it fails, the join fails with the reason.
+# What the bootstrap data runs before and after the join. If it fails, the join fails with the reason.
 
 # Seconds for the guard of an earlier lending to hear that it is over.
 EARLIER_LENDING_WAIT=50
@@ -27,14 +27,22 @@ clear_earlier_lending() {
     check_earlier_lending
     adopt_marked_node
     if load_lending; then
+        if expects_clean_server && reset_is_due; then remember found-unclean yes; fi
         undo_in_time
         if reset_is_due; then
             check_nothing_foreign
-            refuse 182 "$RESET did not remove what the last lending has left"
+            refuse 182 "the clean-up has failed"
         fi
+        # The provider repeats a join that failed, and the repeat would find a clean server.
+        if expects_clean_server && recall found-unclean; then refuse 192 "the last clean-up has failed"; fi
     fi
     # The delivery is still needed to record the lending.
     trap - EXIT
+}
+
+# What a first try of the same join has left says nothing about the clean-up.
+expects_clean_server() {
+    pick "$GIVEN" expect-clean && [ -n "$fact" ] && pick "$settings" expect-clean && [ -z "$fact" ]
 }
 
 check_earlier_lending() {
@@ -45,7 +53,7 @@ check_earlier_lending() {
     fi
     if is_lent_to_other_cluster; then
         lending_ends_soon ||
-            refuse 191 "it is lent to another cluster; to end that, run: sh $STATE_DIR/fivespot-host clean-up"
+            refuse 191 "it is lent to another cluster; to end that, run: $CLEAN_UP"
     # Within one window, this is a second try or a replacement. Only a guard notes that the kubelet has joined.
     elif [ "$window" != "$given_window" ] && recall joined; then
         lending_ends_soon || refuse 181 "it is still lent; to end that, run: $COMMAND_LINK take-back"
@@ -83,7 +91,7 @@ adopt_marked_node() {
     marked=$(cat "$MARK" 2>/dev/null) && has_join_files || return 0
     case $marked in
     "" | "$given_cluster") ;;
-    */*) refuse 191 "it is lent to another cluster; to end that, run: $(reset_command)" ;;
+    */*) refuse 191 "it is lent to another cluster; to end that, run: $RESET" ;;
     *) return 0 ;;
     esac
     { begin_record kubeadm "$given_cluster" none && touch -r "$MARK" "$STATE_DIR/lending" &&
@@ -105,13 +113,12 @@ need_programs() {
 
 # Set $settings and the paths for the new lending, or refuse it.
 check_may_join() {
-    need_programs awk cksum date find grep sed sleep stat timeout tr xargs
+    need_programs awk chroot cksum date find grep mount od sed sha256sum sleep stat timeout tr umount unshare xargs
     # The owner may have taken the server back while the spec's commands ran.
     check_earlier_lending
     settings="$(print_runtime_setting) ${GIVEN#* }"
     use_layout "$given_distribution" "$settings" || refuse 185 "the settings are not valid"
-    ! has_join_files ||
-        refuse 175 "no lending left ${KUBELET_CONF##*/} or the like in ${KUBELET_CONF%/*}; if that node is not needed, run: $(reset_command)"
+    ! has_join_files || refuse 175 "no lending left ${KUBELET_CONF##*/} or the like in ${KUBELET_CONF%/*}"
     check_nothing_foreign
 }
 
@@ -131,10 +138,13 @@ begin_lending() {
         remember_until_boot armed-at "$uptime" &&
         allow_kubelet &&
         save_owners_routes &&
+        record_trusted_keys &&
+        print_all_entries | record_as_owners &&
+        cat "$ROOT/proc/mounts" >"$OWNERS_MOUNTS" &&
         remember stop-at "$given_stop_at" &&
         mkdir -p "$KUBELET_DIR" &&
         write_line "$MARK" "$given_lending" &&
-        sync "$MARK" "$STATE_DIR/fivespot-host"; } || refuse 183 "the state cannot be written"
+        sync "$MARK" "$STATE_DIR"/*; } || refuse 183 "the state cannot be written"
 }
 
 # begin_record DISTRIBUTION LENDING WINDOW: the clean-up runs this copy of the script, because /usr may be read-only.
@@ -144,4 +154,11 @@ begin_record() {
         install -m 644 "$SELF" "$STATE_DIR" &&
         remember settings "$settings" &&
         remember lending "$*"
+}
+
+finish_join() {
+    load_lending && await_kubelet || return 0
+    record_authority
+    record_kubelet_folders
+    reserve_for_owner
 }

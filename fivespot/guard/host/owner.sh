@@ -128,17 +128,13 @@ may_join_again() {
 show_leftovers() {
     if is_listed foreign; then
         has_join_files || return 0
-        echo "This server is not reset yet, and a reset can harm the other kubelet that runs here: tell the operator."
-        return 0
-    fi
-    volumes=$(print_memory_volumes)
-    [ -z "$volumes" ] || printf 'These volumes were in use, and hold memory until you unmount them:\n%s\n' "$volumes"
-    if kubelet_is_ours 2>/dev/null; then
-        echo "The provider's reset has not come yet. The cluster's credentials and network rules are still here,"
-        echo "and a rule can hide one of your ports or a LoadBalancer address. The guard removes the rules within a"
-        echo "minute of the reset. To reset the server yourself, run: sudo $(reset_command)"
+        echo "The clean-up cannot finish while the other kubelet runs here: tell the operator."
+    elif kubelet_is_ours 2>/dev/null; then
+        echo "The clean-up has not come yet. The cluster's credentials and network rules are still here,"
+        echo "and a rule can hide one of your ports or a LoadBalancer address."
+        echo "To clean the server up yourself, run: sudo $CLEAN_UP"
     elif has_join_files && ! is_root; then
-        echo "The provider's reset may not have come yet. To find out, run: sudo $COMMAND_LINK status"
+        echo "The clean-up may not have come yet. To find out, run: sudo $COMMAND_LINK status"
     elif recall network-left; then
         echo "A part of the cluster's network may stay until the next boot. As root, to see why: journalctl | grep fivespot-host"
     fi
@@ -163,18 +159,10 @@ take_back() {
 uninstall() {
     need_root
     if load_lending; then
-        recall vacated ||
-            fail "this server is lent; run sudo $COMMAND_LINK take-back, and wait for the provider's reset"
-        if kubelet_is_ours; then
-            # The clean-up has not come. Without the guard, this kubelet would join again at the next boot.
-            systemctl --quiet disable --now "$UNIT" || fail "$UNIT cannot be disabled"
-            say "disabled $UNIT, which the last lending has left; before the next join, run: sudo $(reset_command)"
-            say "the cluster's interfaces and network rules stay until the next boot"
-        elif ask_systemd --quiet is-active fivespot-guard.service; then
-            # The service has not noticed the reset yet.
-            systemctl stop fivespot-guard.service
-            clear_network
-        fi
+        recall vacated || fail "this server is lent; run sudo $COMMAND_LINK take-back, and wait for the clean-up"
+        # While the service runs, the clean-up has not come. Without the guard, that kubelet would join at the next boot.
+        if reset_is_due || ask_systemd --quiet is-active fivespot-guard.service; then undo_in_time; fi
+        ! reset_is_due || fail "the guard stays, because the clean-up has failed"
         rm -f "$MARK"
     fi
     { remove_guard && rm -rf "$STATE_DIR" "$RUN_DIR" "$DELIVERY_DIR"; } || fail "some files could not be removed"

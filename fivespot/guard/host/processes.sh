@@ -19,12 +19,15 @@ processes=
 #   shim         containerd's parent of a Pod: run by root, for the namespace k8s.io, on the cluster's socket
 #   kubelet      the kubelet of this distribution
 #   foreign      any other kubelet, or another shim that has a container in the Pods' cgroup
+#   join         the provider's `kubeadm join`
+#   k0s-runtime  the containerd that k0s brings
 #   unread       a shim whose command line cannot be read, where no cgroup tells whether it has a Pod
 #
 # Docker, Podman and nerdctl use other namespaces and cgroups. A cluster inside one of the owner's containers, as kind
 # makes one, has the same command lines as ours, and is told apart by its own process ids.
 list_processes() {
     listing=$(print_process_facts | awk -v proc="$ROOT/proc/" -v socket="$SOCKET" \
+        -v k0s_socket="$K0S_SOCKET" -v join_configuration="$JOIN_CONFIGURATION" \
         -v kubeconfig="${KUBELET_CONF#"$ROOT"}" -v folder="${ROOT_DIR#"$ROOT"}" '
         function read_arguments(pid,    reader) {
             reader = "timeout -s KILL 1 cat " proc pid "/cmdline 2>/dev/null | tr \"\\0\" \" \""
@@ -50,6 +53,9 @@ list_processes() {
         function role_of(pid) {
             if (name[pid] == "kubelet") return kubelet_role(pid)
             if (name[pid] == "containerd-shim") return shim_role(pid)
+            if (name[pid] == "kubeadm" && read_arguments(pid) && has("--config " join_configuration)) return "join"
+            if (name[pid] == "containerd" && socket == k0s_socket && read_arguments(pid) && has("--address=" socket))
+                return "k0s-runtime"
             # k3s and MicroK8s have their kubelets built in.
             return name[pid] ~ /^(k3s|kubelite)/ ? "foreign" : ""
         }
@@ -129,8 +135,8 @@ await_end_of() {
     return 1
 }
 
-# Set $status and $reason if something runs that could not be told from the cluster's, and that a kubelet or a reset
-# would destroy.
+# Set $status and $reason if something runs that could not be told from the cluster's, and that a kubelet or the
+# reset would destroy.
 find_foreign() {
     if ! none_running shim container; then
         status=176 reason="containers that are not of a lending run in the Pods' cgroup, or in the namespace k8s.io of $SOCKET"

@@ -8,16 +8,11 @@
 KUBELET_WAIT=90
 
 reserve_for_owner() {
-    load_lending && await_kubelet || return 0
-    if ! missing=$(print_missing_reservation); then
-        log "nothing is added for the owner, because the kubelet's configuration cannot be read; set system-reserved"
+    if ! missing=$(print_missing_reservation) || { [ -n "$missing" ] && ! add_to_system_reserved "$missing"; }; then
+        log "nothing is reserved for the owner, because the kubelet's settings have an unknown form; set system-reserved"
         return 0
     elif [ -z "$missing" ]; then
-        log "nothing is added for the owner, because the kubelet has reservations of its own"
-        return 0
-    fi
-    if ! add_to_system_reserved "$missing"; then
-        log "nothing is reserved for the owner, because $FLAGS_FILE has an unknown form; set system-reserved"
+        log "nothing more is reserved for the owner, because the kubelet has reservations of its own"
         return 0
     fi
     log "reserving $missing for the system and the owner"
@@ -29,33 +24,25 @@ reserve_for_owner() {
     await_kubelet || :
 }
 
-# Set $arguments to the kubelet's command line, once it serves.
+# Set $arguments, once the kubelet serves.
 await_kubelet() {
     read_uptime
     give_up_at=$((uptime + KUBELET_WAIT))
-    until kubelet_port_is_taken && list_processes && is_listed kubelet; do
+    until kubelet_port_is_taken && read_kubelet_arguments; do
         read_uptime
         ! recall ended && [ "$uptime" -lt "$give_up_at" ] || return 1
         sleep 1
     done
-    pid=$(printf '%s\n' "$processes" | awk '$1 == "kubelet" { print $2; exit }')
-    arguments=$(tr '\0' ' ' <"$ROOT/proc/$pid/cmdline")
 }
 
-# print_flag NAME: print its values, with commas between them. The kubelet merges the maps of a repeated flag.
-print_flag() {
-    printf '%s\n' "$arguments" | grep -oE -- "--$1[= ][^ ]*" | sed "s/^--$1.//" | tr '\n' , | sed 's/,$//'
-}
+# print_list NAME: print a flag's values, with commas between them. The kubelet merges the maps of a repeated flag.
+print_list() { print_flag "$1" | tr '\n' , | sed 's/,$//'; }
 
 # Print what --system-reserved lacks. That flag replaces all of systemReserved, so the entries of the files are repeated.
 print_missing_reservation() {
-    config=$(print_flag config)
-    folder=$(print_flag config-dir)
-    {
-        [ -z "$config" ] || cat "$ROOT$config" || echo "systemReserved: {unread}"
-        [ -z "$folder" ] || find "$ROOT$folder" -name '*.conf' | sort | with_each_line awk 1
-    } | awk -v system_flag="$(print_flag system-reserved)" -v kube_flag="$(print_flag kube-reserved)" \
-        -v has_numa="$(print_flag reserved-memory)" '
+    { print_kubelet_configuration || echo "systemReserved: {unread}"; } | awk \
+        -v system_flag="$(print_list system-reserved)" -v kube_flag="$(print_list kube-reserved)" \
+        -v has_numa="$(print_list reserved-memory)" -v enforced="$(print_list enforce-node-allocatable)" '
         # Return the last entry NAME=VALUE of a list, or nothing.
         function entry(list, name) {
             list = "," list
@@ -77,11 +64,15 @@ print_missing_reservation() {
         $1 == "MemAvailable:" { available = $2 }
         { sub(/\r$/, ""); sub(/(^| )#.*/, "") }
         /^[^ ]/ { section = $1 }
+        /:/ { key = $1 }
+        key ~ /enforceNodeAllocatable/ { enforced = enforced "," $0 }
         /reservedMemory/ { has_numa = 1 }
         # A map in one line is not read, so its entries could not be repeated.
         /(system|kube)Reserved"?: *[{] *($|[^ }])/ { unread = 1 }
         /^ +["a-z]/ { gsub(/[":\047]/, ""); entries[section] = entries[section] $1 "=" $2 "," }
         END {
+            # The kubelet would make our amounts a limit for the services of the owner.
+            if (enforced ~ /system-reserved([^-]|$)/) exit
             if (unread) exit 1
             in_file = entries["systemReserved:"]
             in_force = system_flag != "" ? system_flag : in_file

@@ -1,75 +1,73 @@
-# The kubelet's volumes and files. A folder that the spec has moved may also hold the owner's, which stay.
+# The reset of the node: the lending's entries go, and the container runtime forgets the Pods.
+#
+# `kubeadm reset` and `k0s reset` assume that they own the server. But they are the only clients of the runtime that
+# every server has. So they run in an empty root folder, where they can reach the runtime's socket and nothing else.
 
 # Seconds.
 RESET_LIMIT=80
+# The mounts before the join.
+OWNERS_MOUNTS=$STATE_DIR/mounts
 
-# Whether the latest lending still has to be reset. A reset that broke off may already have removed the mark.
+# Whether the latest lending still has to be reset. A reset that broke off may already have removed the join's files.
 reset_is_due() {
     if has_join_files; then kubelet_is_ours; else recall resetting; fi
 }
 
 reset_node() {
-    # The reset would destroy it.
+    # It has the same names for its files, and may have its Pods in the same runtime.
     if find_foreign; then
         say "this server is not reset, because $reason"
         return
     fi
-    detach_volumes
-    if ! mounts=$(print_volumes) || [ -n "$mounts" ]; then
-        say "this server is not reset, because these volumes cannot be unmounted: $mounts"
-        return
-    fi
-    remove_kubelet_files
-    # shellcheck disable=SC2086 # a command with its arguments
-    timeout -s KILL "$RESET_LIMIT" $RESET
-    # A reset also fails over trifles, so the result is what counts, unless it was killed.
-    if [ $? = 137 ]; then
-        say "$RESET has not ended within $RESET_LIMIT seconds"
-    elif ! has_join_files; then
-        forget resetting
-    fi
+    print_kubelet_entries | without_owners | remove_entries "$RESET_LIMIT" && remove_pods || return
+    put_back_owners_files
+    print_join_entries | without_owners | remove_entries "$RESET_LIMIT" || return
+    unmount_root_dir
+    if ! is_kubeadm && has_systemd; then systemctl daemon-reload; fi
+    has_join_files || { forget resetting && rm -rf "$OWNERS_DIR"; }
 }
 
-# Print the mounts that a reset or remove_kubelet_files would reach, each after those that it lies in.
-print_volumes() {
-    own=$(readlink -f "$KUBELET_DIR" || echo "$KUBELET_DIR")
-    moved=$(readlink -f "$ROOT_DIR" || echo "$ROOT_DIR")
-    awk -v own="${own#"$ROOT"}" -v moved="${moved#"$ROOT"}" '
-        function is_in(folder) { return index($2 "/", folder "/") == 1 && $2 != folder }
-        { gsub(/\\040/, " ", $2) }
-        is_in(own) || is_in(moved "/pods") || is_in(moved "/plugins/kubernetes.io") { print $2 }
-    ' "$ROOT/proc/mounts"
+# Unless its folder is on a shared mount, as it is under systemd, the kubelet mounts that folder on itself.
+unmount_root_dir() {
+    folder=$(readlink -f "$ROOT_DIR")
+    before=$(grep -csF " $folder " "$OWNERS_MOUNTS")
+    if [ -n "$before" ] && [ "$(grep -cF " $folder " "$ROOT/proc/mounts")" -gt "$before" ]; then umount "$folder"; fi
 }
 
-# A lazy unmount also works while a program of the owner's uses the volume, or while its file server is silent.
-detach_volumes() {
-    mounts=$(print_volumes)
-    # Otherwise the unmount would spread to what the owner has mounted below the volume's source.
-    printf '%s\n' "$mounts" | awk '{ for (outer in seen) if (index($0, outer "/") == 1) print outer; seen[$0] }' |
-        with_each_line -n 1 mount --make-rprivate
-    printf '%s\n' "$mounts" | sed -n '1!G; h; $p' | with_each_line umount -l -c
+# The runtime then has the network plugin release the Pods' addresses, ports and network namespaces.
+remove_pods() {
+    [ "$SOCKET" != "$K0S_SOCKET" ] || start_k0s_runtime
+    run_for "$RESET_LIMIT" unshare --mount --net sh "$SELF" reset-in-empty-root
+    outcome=$?
+    kill_all k0s-runtime
+    return "$outcome"
 }
 
-# with_each_line XARGS_ARGUMENT...
-with_each_line() { grep . | tr '\n' '\0' | timeout -s KILL "$UNMOUNT_LIMIT" xargs -0 -r "$@"; }
+# k0s's own containerd has ended with k0s, or has lost its parent.
+start_k0s_runtime() {
+    kill_all k0s-runtime
+    rm -f "$ROOT$SOCKET"
+    [ -x "$DATA_DIR/bin/containerd" ] || return 0
+    PATH=$DATA_DIR/bin:$PATH containerd --root="$DATA_DIR/containerd" --state=/run/k0s/containerd --address="$SOCKET" \
+        --config=/etc/k0s/containerd.toml >/dev/null 2>&1 &
+    for _ in 1 2 3 4 5; do [ -e "$ROOT$SOCKET" ] || sleep 1; done
+}
 
-# Only names that no other program would use. An owner may well have /data/checkpoints or /data/plugins.
-remove_kubelet_files() {
-    for pod in "$ROOT_DIR"/pods/*; do
-        case ${pod##*/} in
-        *[!-0-9a-f]*) ;;
-        ????????????????????????????????*) rm -rf "$pod" ;;
-        esac
+reset_in_empty_root() {
+    load_lending && [ -e "$ROOT$SOCKET" ] || return
+    program=$(command -v "${RESET%% *}") && name=${program##*/} || return
+    empty=$RUN_DIR/empty
+    mkdir -p "$empty" && mount -t tmpfs empty "$empty" && cd "$empty" || return
+    # The resets unmount what they find in /proc/mounts, so that file is empty.
+    mkdir -p dev proc/self tmp ".${SOCKET%/*}" && touch dev/null proc/mounts ".$SOCKET" "$name" || return
+    ln -sf "/$name" proc/self/exe
+    for folder in bin lib lib64 opt sbin usr; do
+        [ ! -d "$ROOT/$folder" ] || { mkdir -p "$folder" && mount -o rbind,ro "$ROOT/$folder" "$folder"; }
     done
-    for name in cpu_manager memory_manager dra_manager dra_health allocated_pods actuated_pods graceful_node_shutdown; do
-        rm -f "$ROOT_DIR/${name}_state"
-    done
-    rm -rf "$ROOT_DIR/plugins/kubernetes.io" "$ROOT_DIR"/plugins_registry/*.sock "$ROOT_DIR/pod-resources/kubelet.sock"
-    rmdir "$ROOT_DIR/pods" "$ROOT_DIR/plugins_registry" "$ROOT_DIR/pod-resources" 2>/dev/null
-}
-
-# Without these, the kubelet cannot register again after a boot, whatever becomes of the reset.
-remove_credentials() {
-    rm -f "$KUBELET_CONF" "${KUBELET_CONF%.conf}-bootstrap.conf" "$CERT_DIR/kubelet.crt" "$CERT_DIR/kubelet.key" \
-        "$CERT_DIR"/kubelet-client-*.pem "$CERT_DIR"/kubelet-server-*.pem
+    mount -o bind /dev/null dev/null
+    mount -o bind,ro "$program" "$name"
+    mount -o bind "$ROOT$SOCKET" ".$SOCKET"
+    # Its standard output tells of files that it cannot reach. Its warnings are of use.
+    # shellcheck disable=SC2086 # several arguments
+    exec chroot . "/$name" ${RESET#* } >/dev/null
 }

@@ -1,10 +1,9 @@
-# What the owner gets back once the Pods are gone: their memory, and the kernel's settings.
+# The kernel's settings, which the owner gets back once the Pods are gone.
 
 ROUTE_LOCALNET=net/ipv4/conf/all/route_localnet
 # All that a kubelet sets when it starts, with its values. The last one is kube-proxy's.
 KUBELET_SETTINGS="kernel/panic=10 kernel/panic_on_oops=1 vm/overcommit_memory=1 vm/panic_on_oom=0
     kernel/keys/root_maxkeys=1000000 kernel/keys/root_maxbytes=25000000 $ROUTE_LOCALNET=1"
-UNMOUNT_LIMIT=5
 
 # Set $current from a file in /proc/sys. The `read` of dash would get only its first digit.
 read_kernel_setting() { current=$(cat "$ROOT/proc/sys/$1" 2>/dev/null); }
@@ -27,18 +26,4 @@ restore_kernel_settings() {
         [ "$current" = "${setting#*=}" ] || continue
         [ "$current" = "$fact" ] || echo "$fact" >"$ROOT/proc/sys/$path"
     done
-}
-
-# Secrets, volumes in memory and each Pod's /dev/shm are mounts that outlive their Pods.
-print_memory_volumes() {
-    pods=$(readlink -f "$ROOT_DIR")/pods/
-    awk -v pods="${pods#"$ROOT"}" -v runtime="${SOCKET%/*}/" '
-        $3 != "tmpfs" && $3 != "hugetlbfs" { next }
-        index($2, pods) == 1 || (index($2, runtime) == 1 && $2 ~ "/sandboxes/[^/]*/shm$") { print $2 }
-    ' "$ROOT/proc/mounts"
-}
-
-# No file is deleted. A lazy unmount would also take along what the owner has mounted below a volume's source.
-unmount_memory_volumes() {
-    print_memory_volumes | timeout -s KILL "$UNMOUNT_LIMIT" xargs -r umount -c
 }

@@ -42,7 +42,10 @@ await_end() {
             learn_from_answer
             note_wall_offset
         fi
-        if ! recall joined && [ -s "$CERTIFICATE" ] && [ -s "$KUBELET_CONF" ]; then remember joined yes; fi
+        if ! recall joined && [ -s "$CERTIFICATE" ] && [ -s "$KUBELET_CONF" ] && kubelet_is_ours; then
+            remember joined yes
+            record_kubelet_folders
+        fi
         read_clock
         find_cause
         [ -z "$cause" ] || return 0

@@ -1,4 +1,4 @@
-# What the manager has sent, and where the kubelet has its files.
+# What the manager has sent, and where the join writes its files.
 #
 # Settings are words of the form NAME=VALUE. In a value, % and three octal digits stand for a byte, so that no text of
 # a spec means anything to a shell. $GIVEN has those of the command, and the fact "settings" those of the latest lending.
@@ -11,16 +11,23 @@
 #   lending        the name that the receipt repeats; this and the next two only with the guard
 #   window         the start of the schedule's window
 #   stop-at        when the guard begins to stop, in Unix seconds, or "never"
+#   expect-clean   "yes" in a rehearsal's second join, which tests the clean-up before it
 #
 # The others are paths, which use_layout reads.
 
+JOIN_CONFIGURATION=/run/kubeadm/kubeadm-join-config.yaml
+K0S_SOCKET=/run/k0s/containerd.sock
+
 # pick SETTINGS NAME [DEFAULT]: set $fact.
 pick() {
-    fact=${3:-}
+    fact=
     for word in $1; do
         case $word in "$2"=*) fact=${word#*=} ;; esac
     done
-    case $fact in *%*) fact=$(printf %b "$(echo "$fact" | sed 's/%/\\0/g')") ;; esac
+    case $fact in
+    "") fact=${3:-} ;;
+    *%*) fact=$(printf %b "$(echo "$fact" | sed 's/%/\\0/g')") ;;
+    esac
 }
 
 # A lending without the guard is named after its Cluster, and has no window.
@@ -58,12 +65,12 @@ is_lent_to_other_cluster() { pick "$settings" cluster && differ "$fact" "$given_
 
 # use_layout DISTRIBUTION SETTINGS
 #
-#   KUBELET_DIR   the folder that the reset empties
-#   ROOT_DIR      the folder with the Pods' volumes, which is the same unless the spec moves it
+#   KUBELET_DIR   the folder with our mark
+#   ROOT_DIR      the folder with the Pods' volumes, which is the same unless it is moved
+#   TOKEN_FILE    what the provider uploads for the join
 #   JOIN_FILE     what a join writes before the kubelet has credentials
-#   AUTHORITY     what kubeadm keeps of a join that has failed
 #   FLAGS_FILE    the file with the kubelet's flags
-#   RESET         the command that undoes a join
+#   RESET         the command that removes the Pods from the runtime
 use_layout() {
     case $1 in
     kubeadm) use_kubeadm_layout "$2" ;;
@@ -72,44 +79,51 @@ use_layout() {
     k0s-standard-folder) use_k0s_layout root-dir=/var/lib/kubelet ;;
     *) return 1 ;;
     esac
-    CERTIFICATE=$CERT_DIR/kubelet-client-current.pem
+    LOGS_DIR=$ROOT/var/log/pods
     MARK=$KUBELET_DIR/fivespot-lending
+    use_folders "$2"
 }
+
+# use_folders SETTINGS: move the kubelet's folders that these settings name.
+use_folders() {
+    pick "$1" root-dir "${ROOT_DIR#"$ROOT"}" && ROOT_DIR=$ROOT$fact
+    pick "$1" cert-dir "${CERT_DIR#"$ROOT"}" && CERT_DIR=$ROOT$fact
+    pick "$1" logs-dir "${LOGS_DIR#"$ROOT"}" && LOGS_DIR=$ROOT$fact
+    CERTIFICATE=$CERT_DIR/kubelet-client-current.pem
+}
+
+is_kubeadm() { [ "$UNIT" = kubelet.service ]; }
 
 use_kubeadm_layout() {
     UNIT=kubelet.service
     pick "$1" socket /run/containerd/containerd.sock && SOCKET=$fact
-    pick "$1" root-dir /var/lib/kubelet && ROOT_DIR=$ROOT$fact
-    pick "$1" cert-dir /var/lib/kubelet/pki && CERT_DIR=$ROOT$fact
     KUBELET_DIR=$ROOT/var/lib/kubelet
+    ROOT_DIR=$KUBELET_DIR
+    CERT_DIR=$KUBELET_DIR/pki
     KUBELET_CONF=$ROOT/etc/kubernetes/kubelet.conf
-    JOIN_FILE=$ROOT/etc/kubernetes/bootstrap-kubelet.conf
-    AUTHORITY=$ROOT/etc/kubernetes/pki/ca.crt
+    BOOTSTRAP_CONF=$ROOT/etc/kubernetes/bootstrap-kubelet.conf
+    pick "$1" ca-file /etc/kubernetes/pki/ca.crt && CA_FILE=$ROOT$fact
+    TOKEN_FILE=$ROOT$JOIN_CONFIGURATION
+    JOIN_FILE=$BOOTSTRAP_CONF
     FLAGS_FILE=$KUBELET_DIR/kubeadm-flags.env
-    # That phase empties /var/lib/etcd on a worker too.
     RESET="kubeadm reset --force --skip-phases=remove-etcd-member --cri-socket unix://$SOCKET"
 }
 
 use_k0s_layout() {
     UNIT=k0sworker.service
-    pick "$1" socket /run/k0s/containerd.sock && SOCKET=$fact
-    pick "$1" data-dir /var/lib/k0s && KUBELET_CONF=$ROOT$fact/kubelet.conf
+    pick "$1" socket "$K0S_SOCKET" && SOCKET=$fact
+    pick "$1" data-dir /var/lib/k0s && DATA_DIR=$ROOT$fact
     pick "$1" root-dir "$fact/kubelet" && ROOT_DIR=$ROOT$fact
-    pick "$1" cert-dir "$fact/pki" && CERT_DIR=$ROOT$fact
+    CERT_DIR=$ROOT_DIR/pki
     KUBELET_DIR=$ROOT/var/lib/k0s/kubelet
+    [ "$ROOT_DIR" != "$ROOT/var/lib/kubelet" ] || KUBELET_DIR=$ROOT_DIR
+    KUBELET_CONF=$DATA_DIR/kubelet.conf
+    BOOTSTRAP_CONF=$DATA_DIR/kubelet-bootstrap.conf
+    CA_FILE=$DATA_DIR/pki/ca.crt
+    pick "$1" token-file /etc/k0s.token && TOKEN_FILE=$ROOT$fact
     JOIN_FILE=$UNIT_DIR/$UNIT
     has_systemd || JOIN_FILE=$ROOT/etc/init.d/k0sworker
-    AUTHORITY=
     FLAGS_FILE=$JOIN_FILE
     pick "$1" k0s-dir
-    RESET="${fact:+$ROOT$fact/}k0s reset"
-    [ "$SOCKET" = /run/k0s/containerd.sock ] || RESET="$RESET --cri-socket=remote:unix://$SOCKET"
-    # k0s deletes all of a folder that it is given, so it gets none that the owner may share.
-    if [ "$ROOT_DIR" = "$ROOT/var/lib/kubelet" ]; then
-        KUBELET_DIR=$ROOT_DIR
-        RESET="$RESET --kubelet-root-dir=/var/lib/kubelet"
-    fi
+    RESET="${fact:+$ROOT$fact/}k0s reset --cri-socket=remote:unix://$SOCKET"
 }
-
-# Print the reset with the program's full path, because sudo may not look in /usr/local/bin.
-reset_command() { echo "$(command -v "${RESET%% *}" || echo "${RESET%% *}") ${RESET#* }"; }

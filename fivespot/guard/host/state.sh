@@ -4,6 +4,8 @@
 #
 #   lending       the distribution, the name of the lending, and its window
 #   settings      see settings.sh
+#   authority     see authority.sh
+#   folders       where the kubelet really keeps its files, in the form of settings
 #   armed-at      the uptime at the beginning of the join
 #   stop-at       the last time heard, in Unix seconds, or "never"
 #   joined        the kubelet has got its certificate
@@ -17,12 +19,14 @@
 #   kept-until    the time before which a take-back refuses any window
 #   refused-window  the latest window that was refused for that reason, and its stop time
 #   resetting     the reset has begun, and is not complete
+#   found-unclean a join that expected a clean server has found this lending's node
 #   network-left  a part of the cluster's network could not be removed, or "unchecked" for want of a program
 #   calico-left   the removal of the cluster's Calico has begun, and is not complete
 #   owners-routes the routes from before the join that look like Calico's
 #   before-*      the kernel's settings before the kubelet started
 #
-# calico.sh also reads when the files "lending" and "vacated" were written.
+# It also counts when the files "lending" and "vacated" were written.
+# entries.sh has the folder "owners", and reset.sh the file "mounts".
 
 PROGRAM_DIR=$ROOT/usr/local/lib/fivespot-host
 COMMAND_LINK=$ROOT/usr/local/bin/fivespot-host
@@ -52,6 +56,9 @@ fail() {
 is_root() { [ "$(id -u)" = 0 ]; }
 
 need_root() { is_root || fail "this needs root: use sudo"; }
+
+# Whether this copy of the script has the guard's files.
+has_guard() { command -v run_guard_command >/dev/null; }
 
 has_systemd() { [ -d "$ROOT/run/systemd/system" ]; }
 
@@ -89,10 +96,15 @@ load_lending() {
     lending=${lending% *}
     recall settings
     settings=$fact
-    use_layout "$distribution" "$settings"
+    use_layout "$distribution" "$settings" || return
+    recall folders
+    use_folders "$fact"
 }
 
-has_join_files() { [ -e "$KUBELET_CONF" ] || [ -e "$JOIN_FILE" ] || [ -e "$AUTHORITY" ]; }
+# kubeadm keeps the CA of a join that has failed, and refuses the next join beside it. k0s does not mind one.
+has_join_files() {
+    [ -e "$KUBELET_CONF" ] || [ -e "$JOIN_FILE" ] || { is_kubeadm && [ -e "$CA_FILE" ]; }
+}
 
 # "armed-at" does not last over a boot, and neither does a join.
 is_joining() { read_uptime && recall armed-at && [ $((uptime - fact)) -lt "$JOIN_LIMIT" ]; }
@@ -111,6 +123,8 @@ has_our_mark() { { read -r marked <"$MARK"; } 2>/dev/null && [ "$marked" = "$len
 # The fingerprints notice a kubelet that somebody has set up after the lending without a reset.
 kubelet_is_ours() {
     has_our_mark || return 1
+    # The CA was checked before either of these two facts was written.
+    ! has_join_files || recall joined || recall resetting || join_wrote_authority || return 1
     recall left-behind || return 0
     for fingerprint in $(join_fingerprints); do
         case " $fact " in

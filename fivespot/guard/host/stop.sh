@@ -11,12 +11,13 @@ end_lending() {
     [ "$1" != take-back ] || grace=$TAKE_BACK_GRACE
     # A reset takes the mark away, and can miss containers. They are ours unless somebody has joined since.
     if kubelet_is_ours || { ! has_join_files && ! none_running shim container; }; then
+        record_kubelet_folders
         say "stopping the kubelet and the cluster's containers ($1)"
         stop_cluster "$grace"
     fi
     # Another kubelet needs the same settings, and that of k3s even uses the same folder.
     if { kubelet_is_ours || ! has_join_files; } && ! is_listed foreign; then
-        unmount_memory_volumes
+        if has_guard; then unmount_memory_volumes; fi
         restore_kernel_settings
     fi
     read_clock
@@ -54,6 +55,14 @@ kill_kubelet_and_pods() {
     # No process escapes this by starting another. Linux has the file from 5.14 on.
     for cgroup in $POD_CGROUPS; do
         [ ! -e "$CGROUP_ROOT/$cgroup/cgroup.kill" ] || echo 1 >"$CGROUP_ROOT/$cgroup/cgroup.kill"
+    done
+}
+
+# kill_all ROLE: return only when these processes are gone.
+kill_all() {
+    until none_running "$1"; do
+        signal_listed KILL "$1"
+        sleep 1
     done
 }
 

@@ -8,7 +8,19 @@ import pytest
 
 from fivespot.guard import REFUSALS, Target
 from unit.guard.kernel import BOOT_SETTINGS, Process
-from unit.guard.server import EVENING, HOUR, K0S, KUBEADM, OPENRC, PROD, SUBNET_FILE, Layout, Server
+from unit.guard.server import (
+    EVENING,
+    HOUR,
+    JOIN_CONFIGURATION,
+    K0S,
+    KUBEADM,
+    OPENRC,
+    POD,
+    PROD,
+    SUBNET_FILE,
+    Layout,
+    Server,
+)
 from unit.guard.stand_ins import Result
 
 pytestmark = pytest.mark.contract("B19.15")
@@ -16,7 +28,6 @@ pytestmark = pytest.mark.contract("B19.15")
 BOTH = pytest.mark.parametrize("server", [KUBEADM, K0S], indirect=True, ids=["kubeadm", "k0s"])
 GUARDED_OR_NOT = pytest.mark.parametrize("guarded", [True, False], ids=["guarded", "unguarded"])
 SAME_NAME_ELSEWHERE = Target("lending/prod/77aa")
-POD = "pods/0c9d5e4e-5b7c-4d0e-9d57-3f6f1f0a9b11"
 LISTED_AS = "var/lib/fivespot-prepare/listed-as"
 TOKEN = f"{POD}/volumes/kubernetes.io~projected/token"
 
@@ -57,13 +68,6 @@ def test_a_second_clean_up_does_no_harm(server: Server, guarded: bool) -> None:
     owners = server.start_container()
     assert server.clean_up().code == 0
     assert (list(server.processes), server.resets) == (owners, 1)
-
-
-@GUARDED_OR_NOT
-def test_the_reset_spares_the_owners_etcd(server: Server, guarded: bool) -> None:
-    server.lend(guarded=guarded)
-    server.clean_up()
-    assert "--skip-phases=remove-etcd-member" in server.reset_arguments
 
 
 @BOTH
@@ -265,12 +269,24 @@ def test_the_token_of_k0s_survives_the_clearing_of_a_leftover_and_goes_with_the_
     assert not server.has("etc/k0s.token")
 
 
-def test_a_reset_that_fails_fails_the_clean_up_and_the_next_join_tries_again(server: Server) -> None:
+@pytest.mark.long(in_ci=[1])
+@pytest.mark.parametrize("status", [137, 124], ids=["GNU", "uutils"])
+def test_a_reset_that_is_killed_fails_the_clean_up_and_the_next_join_tries_again(server: Server, status: int) -> None:
     server.lend(guarded=False)
-    server.scripts.answer("kubeadm", lambda *_: Result("broken", 1))
+    server.scripts.answer("kubeadm", lambda *_: Result(code=status, seconds=80))
     assert server.clean_up().code == 1
     assert not server.processes
     assert server.bootstrap(guarded=False).code == 182
 
-    server.scripts.answer("kubeadm", server.reset)
+    server.scripts.answer("kubeadm", server.remove_pods)
     assert server.lend(guarded=False) == server.processes.keys()
+    assert server.resets == 1
+
+
+def test_a_join_that_still_runs_is_ended_first_and_the_owners_kubeadm_is_not(server: Server) -> None:
+    server.bootstrap(guarded=False, join="exit 1")
+    server.start(Process(f"kubeadm join --config /{JOIN_CONFIGURATION}"))
+    owners = server.start(Process("kubeadm config images pull"))
+    assert server.clean_up().code == 0
+    assert list(server.processes) == [owners]
+    assert not server.has(JOIN_CONFIGURATION)

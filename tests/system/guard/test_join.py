@@ -8,7 +8,7 @@ import pytest
 
 from fivespot.guard import REFUSALS
 from unit.guard.kernel import Process
-from unit.guard.server import EVENING, HOUR, K0S, K0S_WITH_STANDARD_FOLDER, K3S_SOCKET, KUBEADM, Server
+from unit.guard.server import EVENING, HOUR, K0S, K0S_WITH_STANDARD_FOLDER, K3S_SOCKET, KUBEADM, PROD, Server
 from unit.guard.stand_ins import Result
 
 NEXT_NIGHT = {"lending": "b2", "window": EVENING + 24 * HOUR}
@@ -223,9 +223,14 @@ def test_the_specs_commands_can_install_what_the_guard_needs(server: Server) -> 
     assert server.lend(prepare="mv curl bin/") == server.processes.keys()
 
 
+@pytest.mark.long(in_ci=[1])
 @pytest.mark.contract("B19.8")
-@pytest.mark.parametrize("server", [K0S_WITH_STANDARD_FOLDER], indirect=True)
-def test_k0s_is_reset_with_the_folder_that_its_kubelet_had(server: Server) -> None:
+@pytest.mark.parametrize("cleaned_up", [True, False])
+def test_a_join_that_expects_a_clean_server_clears_a_leftover_and_fails_at_each_try(server: Server, cleaned_up) -> None:
     end_a_night_without_clean_up(server)
-    server.lend(**NEXT_NIGHT)
-    assert "--kubelet-root-dir=/var/lib/kubelet" in server.reset_arguments
+    if cleaned_up:
+        server.clean_up()
+    expected = [0] if cleaned_up else [192, 192]
+    target = PROD._replace(expect_clean=True)
+    assert [server.bootstrap(**NEXT_NIGHT, target=target).code for _ in expected] == expected
+    assert server.has(KUBEADM.kubeconfig) is cleaned_up

@@ -7,7 +7,7 @@ import pytest
 from fivespot.contract.guard import StopCause
 from support.transcript import replay_section
 from unit.guard.kernel import GIB, MEMORY, Process
-from unit.guard.server import EVENING, HOUR, Server
+from unit.guard.server import EVENING, HOUR, POD, Server
 from unit.guard.stand_ins import Result
 
 pytestmark = pytest.mark.contract("B19.9")
@@ -92,7 +92,7 @@ def test_a_take_back_shortly_before_an_opening_lasts_two_hours_and_says_so(serve
     server.lend(**night)
 
 
-@pytest.mark.long(in_ci=[0])
+@pytest.mark.long(in_ci=[1])
 @pytest.mark.parametrize("cleaned_up", [True, False])
 def test_uninstall_removes_every_file_of_a_server_that_is_not_lent(server: Server, cleaned_up: bool) -> None:
     server.lend()
@@ -104,8 +104,8 @@ def test_uninstall_removes_every_file_of_a_server_that_is_not_lent(server: Serve
     assert server.command("uninstall").code == 0
     assert not list(server.root.rglob("*fivespot*"))
     assert not server.guard_runs
-    # A kubelet that still has its credentials would join again at the next boot.
-    assert server.enabled == ({server.layout.unit} if cleaned_up else set())
+    server.reboot()
+    assert not server.processes
 
 
 @pytest.mark.parametrize(
@@ -125,13 +125,11 @@ def test_status_says_how_much_memory_the_cluster_may_use(server: Server, file: s
 
 
 @pytest.mark.long
-def test_status_names_the_reset_until_it_has_come_and_that_command_works(server: Server) -> None:
+def test_status_names_the_clean_up_until_it_has_come_and_that_command_works(server: Server) -> None:
     server.lend()
     before = server.command("take-back")
     assert before.code == 0
-    program, *arguments = before.output.partition("sudo ")[2].split()
-    assert program.startswith("/")
-    server.run(" ".join([program, *arguments]))
+    server.run(before.output.partition("sudo ")[2].replace(str(server.root), ""))
     assert server.resets == 1
     assert "sudo" not in server.command("status").output
 
@@ -156,10 +154,10 @@ def test_status_proposes_no_reset_beside_another_kubelet(server: Server) -> None
     assert (status.code, "sudo" in status.output) == (0, False)
 
 
-def test_status_names_a_volume_that_could_not_be_unmounted(server: Server) -> None:
+def test_take_back_names_a_volume_that_could_not_be_unmounted(server: Server) -> None:
     server.lend()
-    volume = f"/{server.layout.kubelet_folder}/pods/3/volumes/kubernetes.io~empty-dir/cache"
-    server.kernel.mounts[volume] = "tmpfs"
+    volume = f"/{server.layout.kubelet_folder}/{POD}/volumes/kubernetes.io~empty-dir/cache"
+    server.mount(volume, "tmpfs")
     server.scripts.add_program("umount", "exit 32")
     status = server.command("take-back")
     assert (status.code, volume in status.output) == (0, True)

@@ -81,6 +81,21 @@ def test_no_reservation_is_changed_or_dropped(server: Server, flags: str, config
     assert "the owner" in server.journal
 
 
+@pytest.mark.long(in_ci=[0, 1])
+@pytest.mark.parametrize(
+    ("flags", "config", "reserved"),
+    [
+        ("", "enforceNodeAllocatable:\n- pods\n- system-reserved\nsystemReserved:\n  cpu: '1'\n", {}),
+        ("--enforce-node-allocatable=pods,system-reserved", "", {}),
+        ("", 'enforceNodeAllocatable: ["system-reserved", "pods"]\n', {}),
+        ("", "enforceNodeAllocatable:\n  - system-reserved-compressible\n", OURS),
+        ("", "enforceNodeAllocatable:\n- pods\nsystemReservedCgroup: /system-reserved\n", OURS),
+    ],
+)
+def test_nothing_is_added_where_it_would_cap_the_owners_services(server: Server, flags, config, reserved) -> None:
+    assert join(server, flags=flags, config=config) == reserved
+
+
 def test_the_last_drop_in_decides(server: Server) -> None:
     for number in (50, 90, 10, 70, 30):
         server.write(f"etc/kubelet.d/{number}.conf", f"systemReserved:\n  memory: {number}Gi\n")

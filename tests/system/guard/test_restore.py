@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 
 from unit.guard.kernel import BOOT_SETTINGS, KUBELET_SETTINGS, Process
-from unit.guard.server import EVENING, HOUR, K0S, K0S_WITH_STANDARD_FOLDER, KUBEADM, Server
+from unit.guard.server import EVENING, HOUR, K0S, K0S_WITH_STANDARD_FOLDER, KUBEADM, POD, Server
 
 pytestmark = pytest.mark.contract("B19.11")
 
@@ -15,20 +15,25 @@ pytestmark = pytest.mark.contract("B19.11")
 @pytest.mark.parametrize("server", [K0S, K0S_WITH_STANDARD_FOLDER, KUBEADM], indirect=True)
 def test_volumes_in_memory_are_unmounted_before_the_receipt_and_no_others(server: Server) -> None:
     server.lend(EVENING + 5)
-    pod = f"/{server.layout.kubelet_folder}/pods/7/volumes/kubernetes.io~"
+    pod = f"/{server.layout.kubelet_folder}/{POD}/volumes/kubernetes.io~"
     runtime = server.layout.socket.rpartition("/")[0]
     kept = {
         f"{pod}nfs/results": "nfs4",
         f"{pod}local-volume/models": "ext4",
+        f"{pod}local-volume/models/ram-disk": "tmpfs",
         f"{runtime}/io.containerd.runtime.v2.task/mine/1/rootfs": "tmpfs",
         f"/{server.layout.kubelet_folder}/pods-of-mine": "tmpfs",
         "/dev/shm": "tmpfs",
     }
-    server.kernel.mounts |= kept | {
+    in_memory = {
         f"{pod}secret/token": "tmpfs",
         f"{pod}empty-dir/pages": "hugetlbfs",
+        f"{pod}csi/vault/mount": "tmpfs",
+        f"/{server.layout.kubelet_folder}/{POD}/volume-subpaths/token/job/0": "tmpfs",
         f"{runtime}/io.containerd.grpc.v1.cri/sandboxes/9c/shm": "tmpfs",
     }
+    for path, kind in (kept | in_memory).items():
+        server.mount(path, kind)
     while server.api.receipt is None:
         server.wait(1)
     assert server.kernel.mounts == kept
@@ -39,7 +44,7 @@ def test_volumes_are_found_where_the_kubelets_folder_is_a_link(server: Server) -
     (server.root / "var/lib").mkdir(parents=True)
     (server.root / KUBEADM.kubelet_folder).symlink_to(server.root / "data")
     server.lend()
-    server.kernel.mounts["/data/pods/7/volumes/kubernetes.io~empty-dir/cache"] = "tmpfs"
+    server.mount(f"/data/{POD}/volumes/kubernetes.io~empty-dir/cache", "tmpfs")
     server.command("take-back")
     assert not server.kernel.mounts
 
@@ -98,7 +103,7 @@ def test_a_setting_is_saved_from_a_file_that_the_real_kernel_serves(server: Serv
 def test_another_kubelet_keeps_the_settings_and_the_volumes_in_the_shared_folder(server: Server) -> None:
     server.lend()
     server.start(Process("k3s-agent"))
-    server.kernel.mounts[f"/{KUBEADM.kubelet_folder}/pods/9/volumes/kubernetes.io~secret/key"] = "tmpfs"
+    server.mount(f"/{KUBEADM.kubelet_folder}/{POD}/volumes/kubernetes.io~secret/key", "tmpfs")
     server.command("take-back")
     assert server.kernel.mounts
     assert server.kernel.settings == KUBELET_SETTINGS

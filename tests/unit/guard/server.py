@@ -2,6 +2,9 @@
 
 from __future__ import annotations
 
+import base64
+import gzip
+import hashlib
 import itertools
 import re
 import shutil
@@ -10,6 +13,8 @@ from datetime import UTC, datetime
 from pathlib import Path
 
 import trustme
+from cryptography import x509
+from cryptography.hazmat.primitives.serialization import Encoding, PublicFormat
 
 from fivespot.guard import Target, clean_up_command, with_clean_up, with_guard
 
@@ -23,6 +28,9 @@ GUARD = "fivespot-guard.service"
 K3S_SOCKET = "/run/k3s/containerd/containerd.sock"
 SUBNET_FILE = "/run/flannel/subnet.env"
 KUBELET_CONFIG = "etc/kubelet.yaml"
+JOIN_CONFIGURATION = "run/kubeadm/kubeadm-join-config.yaml"
+CLUSTER_CA = trustme.CA(key_type=trustme.KeyType.RSA).cert_pem.bytes().decode()
+POD = "pods/0c9d5e4e-5b7c-4d0e-9d57-3f6f1f0a9b11"
 PROD = Target("lending/prod/0d2b")
 _FIRST_PID = 5_000_000
 """Above what Linux can give out. Even a signal that got past the stand-in for kill would reach nobody."""
@@ -40,6 +48,7 @@ class Layout:
     join_file: str
     """What stays of a join until the reset."""
     flags_file: str
+    ca_file: str
     spec: dict = field(default_factory=dict)
 
 
@@ -53,6 +62,7 @@ K0S = Layout(
     pod_cgroup="kubepods",
     join_file="etc/systemd/system/k0sworker.service",
     flags_file="etc/systemd/system/k0sworker.service",
+    ca_file="var/lib/k0s/pki/ca.crt",
 )
 KUBEADM = Layout(
     kind="KubeadmConfig",
@@ -64,6 +74,7 @@ KUBEADM = Layout(
     pod_cgroup="kubepods.slice",
     join_file="etc/kubernetes/pki/ca.crt",
     flags_file="var/lib/kubelet/kubeadm-flags.env",
+    ca_file="etc/kubernetes/pki/ca.crt",
 )
 OPENRC = replace(K0S, join_file="etc/init.d/k0sworker", flags_file="etc/init.d/k0sworker")
 K0S_WITH_STANDARD_FOLDER = replace(
@@ -85,6 +96,8 @@ class Server:
         self.resets = 0
         self.kubelet_flags = ""
         """What a join writes into the file of the kubelet's flags."""
+        self.token: tuple[str, str] | None = None
+        """The path and the text of what the provider uploads for a join, if that is not the usual."""
         self.reset_arguments: tuple[str, ...] = ()
         self.kubelet = _FIRST_PID - 1
         self._booted = EVENING - 500
@@ -98,18 +111,21 @@ class Server:
             "curl": self.api.curl,
             "ps": self.kernel.ps,
             "kill": self.kernel.kill,
-            "mount": lambda *_: Result(),
             "umount": self.kernel.umount,
             "rc-service": self._rc_service,
             "systemctl": self._systemctl,
-            "k0s": self.reset,
-            "kubeadm": self.reset,
+            "k0s": self.remove_pods,
+            "kubeadm": self.remove_pods,
             "join-cluster": self.join,
         }
         self.scripts = Scripts(root, programs, lambda: self.kernel.publish(uptime=self.now - self._booted))
         self.scripts.add_program("date", f'[ "$1" != +%s ] || exec wall-clock; exec {shutil.which("date")} "$@"')
         self.scripts.add_program("timeout", '[ "$1" != -s ] || shift 2; shift; exec "$@"')
         self.scripts.add_program("sync", "")
+        # This server has one table of mounts. tests/system/guard/test_census.py has real namespaces.
+        self.scripts.add_program("mount", "")
+        self.scripts.add_program("unshare", 'while [ "${1#--}" != "$1" ]; do shift; done; exec "$@"')
+        self.scripts.add_program("chroot", 'program=${2#/}; shift 2; exec "$program" "$@"')
         self.scripts.add_program("logger", 'echo "$*" >>"$FIVESPOT_HOST_ROOT/journal"')
         self.write("etc/machine-id", f"{MACHINE_ID}\n")
         self.write(KUBELET_CONFIG, "kind: KubeletConfiguration\n")
@@ -134,6 +150,10 @@ class Server:
         file = self.root / path.lstrip("/")
         file.parent.mkdir(parents=True, exist_ok=True)
         file.write_text(text)
+
+    def mount(self, path: str, kind: str) -> None:
+        (self.root / path.lstrip("/")).mkdir(parents=True, exist_ok=True)
+        self.kernel.mounts[path] = kind
 
     def wait(self, seconds: int) -> None:
         for _ in range(seconds):
@@ -188,6 +208,7 @@ class Server:
         ]
         for file in spec["files"]:
             self.write(file["path"], file["content"])
+        self.write(*self.token or self._usual_token())
         return self.run("\n".join([*spec[f"pre{self.layout.commands}"], join, *spec[f"post{self.layout.commands}"]]))
 
     def clean_up(self, target: Target = PROD) -> Result:
@@ -200,13 +221,16 @@ class Server:
         assert self.kubelet in self.processes
         return {self.kubelet, *self.start_container()}
 
-    def join(self) -> Result:
+    def join(self, authority: str = CLUSTER_CA) -> Result:
         if (self.root / self.layout.kubeconfig).exists():
             return Result("already joined", 1)
-        cluster = f"    certificate-authority-data: Y2E=\n    server: {SERVER}\n"
-        self.write(self.layout.kubeconfig, f"clusters:\n- cluster:\n{cluster}")
+        self.write(self.layout.kubeconfig, kubeconfig(authority))
         self.write(self.layout.join_file)
+        self.write(self.layout.ca_file, authority)
         self.write(self.layout.flags_file, self._flags_text())
+        if self.layout.kind == K0S.kind:
+            self.write("var/lib/k0s/bin/containerd", f"#!/bin/sh\ninstall -D /dev/null {self.root}{K0S.socket}")
+            (self.root / "var/lib/k0s/bin/containerd").chmod(0o755)
         self.issue_certificate()
         self.enabled.add(self.layout.unit)
         self._run_kubelet()
@@ -221,12 +245,18 @@ class Server:
         text = issued.private_key_and_cert_chain_pem.bytes().decode()
         self.write(f"{self.layout.kubelet_folder}/pki/kubelet-client-current.pem", text)
 
-    def reset(self, *arguments: str) -> Result:
+    def remove_pods(self, *arguments: str) -> Result:
+        """Be the reset in the script's empty root folder, where it reaches no file."""
         self.resets += 1
         self.reset_arguments = arguments
+        return Result()
+
+    def reset(self, *arguments: str) -> Result:
+        """Be the reset that the owner or a list of clean-up commands runs."""
+        self.remove_pods(*arguments)
         self.processes.pop(self.kubelet, None)
         shutil.rmtree(self.root / self.layout.kubelet_folder, ignore_errors=True)
-        for file in (self.layout.kubeconfig, self.layout.join_file):
+        for file in (self.layout.kubeconfig, self.layout.join_file, self.layout.ca_file):
             (self.root / file).unlink(missing_ok=True)
         return Result()
 
@@ -286,6 +316,11 @@ class Server:
         self.processes.pop(self.kubelet, None)
         self._run_kubelet()
 
+    def _usual_token(self) -> tuple[str, str]:
+        if self.layout.kind == KUBEADM.kind:
+            return JOIN_CONFIGURATION, f"    caCertHashes:\n    - sha256:{_key_hash(CLUSTER_CA)}\n"
+        return "etc/k0s.token", base64.b64encode(gzip.compress(kubeconfig(CLUSTER_CA).encode())).decode()
+
     def _flags_text(self) -> str:
         """Return the file as kubeadm writes it, or as k0s does for systemd or OpenRC."""
         flags = self.kubelet_flags
@@ -337,6 +372,16 @@ class Server:
         else:
             self.kernel.kill("-s", "KILL" if verb == "kill" else "TERM", str(self.kubelet))
         return Result()
+
+
+def kubeconfig(authority: str) -> str:
+    data = base64.b64encode(authority.encode()).decode()
+    return f"clusters:\n- cluster:\n    certificate-authority-data: {data}\n    server: {SERVER}\n"
+
+
+def _key_hash(certificate: str) -> str:
+    key = x509.load_pem_x509_certificate(certificate.encode()).public_key()
+    return hashlib.sha256(key.public_bytes(Encoding.DER, PublicFormat.SubjectPublicKeyInfo)).hexdigest()
 
 
 def _setting(unit: Path, name: str) -> str:

@@ -17,8 +17,8 @@ from pathlib import Path
 from typing import NamedTuple
 
 _TOOLS = (
-    "sh awk base64 cat cksum env find grep gzip install ln mkdir mkfifo mv od readlink rm rmdir sed sort stat touch tr "
-    "xargs"
+    "sh awk base64 cat cksum cp env find grep gzip install ln mkdir mkfifo mv od readlink rm rmdir sed sha256sum sort "
+    "stat touch tr xargs"
 )
 _FIRST_WAIT, _LONGEST_WAIT = 0.004, 0.064
 """Seconds between two looks at the scripts. A look costs CPU time, so a busy machine must not cause more of them."""
