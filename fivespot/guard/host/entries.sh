@@ -61,7 +61,8 @@ print_join_entries() {
         print_in "$DATA_DIR" containerd kubelet-config.yaml worker-profile.yaml
         print_in "$ROOT/run/k0s" containerd containerd.sock containerd.sock.ttrpc containerd.pid containerd-cri.toml \
             kubelet kubelet.pid k0s.yaml k0s.yaml.lock nllb status.sock
-        print_existing "$ROOT/etc/k0s/containerd.toml" "$JOIN_FILE"
+        grep -ls k0s_managed=true "$ROOT/etc/k0s/containerd.toml"
+        print_existing "$JOIN_FILE"
     fi
     print_existing "$CA_FILE"
 }
@@ -90,7 +91,7 @@ record_as_owners() {
             mkdir -p "$OWNERS_DIR${entry%/*}" && cp -a "$entry" "$OWNERS_DIR$entry"
         fi || return
     done
-    find "$OWNERS_DIR" \( -type d -o -type f \) -exec sync {} +
+    find "$OWNERS_DIR" -type f -exec sync {} +
 }
 
 # Where nobody has looked before the join, the age of an entry has to tell.

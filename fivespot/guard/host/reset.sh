@@ -59,12 +59,11 @@ reset_in_empty_root() {
     empty=$RUN_DIR/empty
     mkdir -p "$empty" && mount -t tmpfs empty "$empty" && cd "$empty" || return
     # The resets unmount what they find in /proc/mounts, so that file is empty.
-    mkdir -p dev proc/self tmp ".${SOCKET%/*}" && touch dev/null proc/mounts ".$SOCKET" "$name" || return
+    mkdir -p dev proc/self ".${SOCKET%/*}" && touch dev/null proc/mounts ".$SOCKET" "$name" || return
     ln -sf "/$name" proc/self/exe
     for folder in bin lib lib64 opt sbin usr; do
         [ ! -d "$ROOT/$folder" ] || { mkdir -p "$folder" && mount -o rbind,ro "$ROOT/$folder" "$folder"; }
     done
-    mount -o bind /dev/null dev/null
     mount -o bind,ro "$program" "$name"
     mount -o bind "$ROOT$SOCKET" ".$SOCKET"
     # Its standard output tells of files that it cannot reach. Its warnings are of use.

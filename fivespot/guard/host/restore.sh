@@ -8,11 +8,11 @@ KUBELET_SETTINGS="kernel/panic=10 kernel/panic_on_oops=1 vm/overcommit_memory=1 
 # Set $current from a file in /proc/sys. The `read` of dash would get only its first digit.
 read_kernel_setting() { current=$(cat "$ROOT/proc/sys/$1" 2>/dev/null); }
 
-# Call this before the kubelet may start. A boot resets the settings, so the copies need not outlast it.
+# Call this before the kubelet may start. Without the guard it starts again after a boot, so the copies outlast one.
 allow_kubelet() {
     for setting in $KUBELET_SETTINGS; do
         path=${setting%=*}
-        if read_kernel_setting "$path"; then remember_until_boot "before-${path##*/}" "$current"; fi
+        if read_kernel_setting "$path"; then remember "before-${path##*/}" "$current"; fi
     done
     remember_until_boot kubelet-released yes
 }

@@ -167,6 +167,8 @@ def test_a_server_that_was_off_at_the_close_joins_the_next_night(server: Server)
     server.start_container()
     assert server.lend(guarded=False) == server.processes.keys()
     assert server.resets == 1
+    server.clean_up()
+    assert server.kernel.settings == BOOT_SETTINGS
 
 
 @pytest.mark.parametrize(("mark", "joins"), [("", True), (PROD.cluster, True), (SAME_NAME_ELSEWHERE.cluster, False)])

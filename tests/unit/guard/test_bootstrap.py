@@ -70,7 +70,7 @@ def test_each_file_fits_a_kubeadm_config_and_is_no_template() -> None:
 @pytest.mark.parametrize("kind", [K0S, KUBEADM])
 def test_a_join_uploads_few_files_and_adds_little_to_etcd(kind: str) -> None:
     given = bootstrap(kind, {})
-    for spec, most_bytes in ((guarded(given), 48_000), (with_clean_up(given, PROD)["spec"], 34_000)):
+    for spec, most_bytes in ((guarded(given), 26_000), (with_clean_up(given, PROD)["spec"], 18_000)):
         # The bootstrap provider adds up to two files of its own.
         assert len(spec["files"]) <= 5 - 2
         assert len(json.dumps(spec)) <= most_bytes
