@@ -14,7 +14,7 @@ from fivespot.cli.shared.cluster.flags import (
     ClusterFlags,
 )
 from fivespot.cli.shared.cluster.kinds import MACHINE, OPTIONAL_KINDS, SCHEDULED_MACHINE
-from fivespot.cli.shared.cluster.read_ahead import discover, discover_machines, leases, together
+from fivespot.cli.shared.cluster.read_ahead import discover, discover_machines, leases, leftover_nodes, together
 from fivespot.cli.shared.cluster.session import Session
 from fivespot.cli.shared.cluster.targets import read_target
 from fivespot.cli.shared.cluster.zones import RowZones, zones_for_rows
@@ -55,10 +55,9 @@ async def _list_ahead(session: Session, namespace: str | None) -> None:
     """Begin the lists of the whole tree."""
 
     async def machines() -> None:
-        if await session.snapshot.list(SCHEDULED_MACHINE.resource, namespace) and (
-            served := await session.resource(MACHINE)
-        ):
-            await session.snapshot.list(served, namespace)
+        listed = await session.snapshot.list(SCHEDULED_MACHINE.resource, namespace)
+        if listed and (served := await session.resource(MACHINE)):
+            await together(session.snapshot.list(served, namespace), leftover_nodes(session, listed))
 
     await together(
         machines(),

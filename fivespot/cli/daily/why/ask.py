@@ -9,7 +9,7 @@ from dataclasses import dataclass, replace
 from typing import Final
 
 from fivespot.cli.shared.cluster.kinds import OPTIONAL_KINDS, SCHEDULED_MACHINE
-from fivespot.cli.shared.cluster.read_ahead import together
+from fivespot.cli.shared.cluster.read_ahead import leftover_nodes, meanwhile, together
 from fivespot.cli.shared.cluster.rights import owner_only_in
 from fivespot.cli.shared.cluster.selection import Selection
 from fivespot.cli.shared.cluster.server_time import server_clock
@@ -76,14 +76,15 @@ class WhyQuery:
         answers: list[tuple[Object, Explanation]] = []
         shared, user = SharedReads(session.snapshot.listed), None
         lendings = LendingReader(session, clock.now(), await session.leaders(clock.now()))
-        for obj, _ in machines:
-            evaluated = await judge(session.snapshot, clock, obj.key, capi_version=self.capi_version, shared=shared)
-            if user is None and (evaluated.snapshot.reclaim or evaluated.snapshot.own_pause):
-                user = await _user_name(session)
-            answer = explain(await with_related_objects(evaluated, obj, lendings), user or "")
-            answers.append((obj, await with_nearest_schedule(session, answer, obj)))
-            if len(answers) % 100 == 0:
-                step(f"{len(answers)} of {len(machines)} machines")
+        async with meanwhile(leftover_nodes(session, [obj for obj, _ in machines])):
+            for obj, _ in machines:
+                evaluated = await judge(session.snapshot, clock, obj.key, capi_version=self.capi_version, shared=shared)
+                if user is None and (evaluated.snapshot.reclaim or evaluated.snapshot.own_pause):
+                    user = await _user_name(session)
+                answer = explain(await with_related_objects(evaluated, obj, lendings), user or "")
+                answers.append((obj, await with_nearest_schedule(session, answer, obj)))
+                if len(answers) % 100 == 0:
+                    step(f"{len(answers)} of {len(machines)} machines")
         of_pools = [await explain_reported(session, summarize(CAPACITIES, obj), clock.now()) for obj in pools]
         return [*await _within_rights(session, answers), *of_pools]
 

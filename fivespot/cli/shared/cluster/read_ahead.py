@@ -7,12 +7,14 @@ dropped: a command that needs an answer gets the refusal from the snapshot, or r
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Awaitable
+from collections.abc import AsyncIterator, Awaitable, Iterable
+from contextlib import asynccontextmanager
 
 import msgspec
 
 from fivespot.api import names
 from fivespot.lending.status import items_at, text_at
+from fivespot.runtime import Object
 from fivespot.views.leaders import read_leases
 
 from .session import Session
@@ -21,6 +23,17 @@ from .session import Session
 async def together(*reads: Awaitable[object]) -> None:
     """Wait for several reads, and drop their results and errors."""
     await asyncio.gather(*reads, return_exceptions=True)
+
+
+@asynccontextmanager
+async def meanwhile(read: Awaitable[object]) -> AsyncIterator[None]:
+    """Let a read go on beside a block, and drop its result and error."""
+    reading = asyncio.gather(read, return_exceptions=True)
+    try:
+        yield
+    finally:
+        reading.cancel()
+        await together(reading)
 
 
 async def discover(session: Session, *groups: str) -> None:
@@ -42,6 +55,13 @@ async def discover_schedules(session: Session) -> None:
 async def leases(session: Session) -> None:
     """Read the Leases of the manager and of Cluster API."""
     await read_leases(session.snapshot)
+
+
+async def leftover_nodes(session: Session, machines: Iterable[Object]) -> None:
+    """Read the Nodes that joins have left, if one of some ScheduledMachines seems to have no Machine."""
+    # The bytes are searched, because decoding a fleet once more would take longer than the request.
+    if vacant := next((obj for obj in machines if b'"machineRef"' not in obj.raw), None):
+        await session.leftover_nodes(vacant.key.namespace)
 
 
 async def discover_machines(session: Session) -> None:

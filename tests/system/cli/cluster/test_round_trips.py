@@ -105,6 +105,17 @@ def test_daily_commands_wait_for_few_round_trips(link: Link) -> None:
     assert {line: trips for line, trips in found.items() if trips > most[line]} == {}
 
 
+def test_the_look_at_the_nodes_of_a_machine_that_is_down_takes_no_round_trip_of_its_own(link: Link) -> None:
+    lines = ("why --all", "tree")
+    lent = [link.round_trips(line) for line in lines]
+    assert not any(each.path.endswith("/nodes") for each in link.sent)
+    link.rig.edit(enabled=False)
+    link.rig.wait(60)
+    for line, most in zip(lines, lent, strict=True):
+        assert link.round_trips(line) <= most
+        assert sum(each.path.endswith("/nodes") for each in link.sent) == 1
+
+
 def test_reading_ahead_repeats_nothing_and_adds_only_discovery(link: Link, monkeypatch: pytest.MonkeyPatch) -> None:
     def asked(line: str) -> list[str]:
         link.round_trips(line)
