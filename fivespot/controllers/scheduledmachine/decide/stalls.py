@@ -82,8 +82,8 @@ def while_removing(snapshot: Snapshot, plan: Plan) -> Plan:
     if snapshot.head.deleting and (cluster.deleting or cluster.exists is Known.NO):
         # This is how the deletion of a namespace looks. Its Secrets are gone by now, and nothing can be created in it.
         advice = (
-            "if the namespace is being deleted, the provider has lost its Secrets for good; then reset the server by "
-            "hand, and let the object go"
+            "if the namespace is being deleted, the provider has lost its Secrets for good; then clean the server "
+            "up by hand, and let the object go"
         )
         repairs = (Repair(advice, _drop_finalizers(child)),)
     if provider_report.hostless and REMOTE_FINALIZER in child.head.finalizers:

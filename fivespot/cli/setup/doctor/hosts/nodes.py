@@ -20,10 +20,13 @@ from fivespot.views.leftover_nodes import LeftoverNode, left_by, machine_of
 from .host import Host
 
 _RESET_K0S: Final = (
-    "If that script is missing, release 0.11.0 or an earlier one has joined the server, and every join refuses it "
-    "until you run sudo systemctl stop k0sworker and sudo /usr/local/bin/k0s reset there, and reboot it."
+    "Only if it has neither, run sudo systemctl stop k0sworker and sudo /usr/local/bin/k0s reset there, which also "
+    "deletes a system user etcd of the owner's, and reboot it."
 )
-_RESET_KUBEADM: Final = f"If that script is missing, run sudo kubeadm reset {SPARE_ETCD} there, and reboot it."
+_RESET_KUBEADM: Final = (
+    f"Only if it has neither, run sudo kubeadm reset {SPARE_ETCD} there, which also deletes the owner's admin.conf "
+    "and pki in /etc/kubernetes, and reboot it."
+)
 
 
 async def check_nodes(session: Session, hosts: Sequence[Host], result: CheckResult) -> None:
