@@ -7,15 +7,17 @@ from collections.abc import Callable, Mapping, Sequence
 from typing import Any, Final
 
 from fivespot.api import names
+from fivespot.guard import why_no_script
 from fivespot.runtime.objects import GroupKind
 
-from .reset import clean_up_field, leaves_reset_to_us, mark_command, reset_command
+from .reset import clean_up_field, k0s_reset_commands, leaves_reset_to_us, mark_command, reset_command
 from .status import mapping_at, text_at, value_at
 
 Taints = Sequence[Mapping[str, str]]
 
 KUBEADM_CONFIG: Final = "KubeadmConfig"
 K0S_WORKER_CONFIG: Final = "K0sWorkerConfig"
+K0S_CONTROLLER_CONFIG: Final = "K0sControllerConfig"
 REMOTE_MACHINE: Final = "RemoteMachine"
 POOLED_REMOTE_MACHINE: Final = GroupKind("infrastructure.cluster.x-k8s.io", "PooledRemoteMachine")
 
@@ -25,8 +27,13 @@ NEED_VERSION: Final = frozenset({KUBEADM_CONFIG, "TinkerbellMachine"})
 BACK_OFF: Final = frozenset({REMOTE_MACHINE})
 """Kinds whose provider watches no Machines and no Secrets, and may not look again for a quarter of an hour."""
 
-RESET_BY_K0SMOTRON: Final = (K0S_WORKER_CONFIG, "K0sControllerConfig")
-"""The bootstrap kinds whose servers k0smotron resets by itself."""
+RESET_BY_K0SMOTRON: Final = (K0S_WORKER_CONFIG, K0S_CONTROLLER_CONFIG)
+"""The bootstrap kinds whose servers k0smotron resets by itself if they have no list of clean-up commands."""
+
+CARELESS_RESET: Final = (
+    "its k0s server cannot have fivespot's clean-up, and k0smotron's own would also wipe a permanent node that is "
+    "listed by mistake"
+)
 
 K0SMOTRON_WORKERS: Final = 5
 """The number of servers that k0smotron works on at a time, unless it has ``--concurrency``."""
@@ -126,23 +133,33 @@ def mark_join(kubeadm: dict[str, Any], cluster: str) -> None:
 
 
 def clean_up_problem(spec: Mapping[str, Any]) -> str:
-    """B2.12: return why a ScheduledMachine's server would stay in the cluster after a lending, with the remedy."""
+    """B2.12: return why a ScheduledMachine's server would get no clean-up or a careless one, with the remedy."""
     infrastructure = mapping_at(spec, "infrastructureSpec")
     if infrastructure.get("kind") != REMOTE_MACHINE:
         return ""
     api_version, remote = text_at(infrastructure, "apiVersion"), mapping_at(infrastructure, "spec")
     field = clean_up_field(api_version)
     has_default = text_at(spec, "bootstrapSpec", "kind") in (KUBEADM_CONFIG, *RESET_BY_K0SMOTRON)
+    problem = "nothing would reset the server after a lending"
     if remote.get("provisionJob") is not None and remote.get(field) != []:
         remedy = "replace provisionJob, after which k0smotron runs no clean-up, with sshKeyRef"
     elif not has_default and leaves_reset_to_us(api_version, remote):
         remedy = f"add {field} that stop the agent and end its containers"
+    elif leaves_reset_to_us(api_version, remote) and (commands := k0s_reset(mapping_at(spec, "bootstrapSpec"))):
+        problem = CARELESS_RESET
+        remedy = f"check the address and add {field}: {json.dumps(commands)}, which does the same"
     else:
         return ""
-    return (
-        f"nothing would reset the server after a lending: in spec.infrastructureSpec.spec, {remedy}, or write "
-        f"{field}: [] if something else resets it"
-    )
+    return f"{problem}: in spec.infrastructureSpec.spec, {remedy}, or write {field}: [] if something else resets it"
+
+
+def k0s_reset(bootstrap: Mapping[str, Any]) -> list[str]:
+    """B2.12: return the commands to suggest for a join by k0s that cannot have the script; none for any other join."""
+    kind, spec = bootstrap.get("kind"), mapping_at(bootstrap, "spec")
+    # large_objects.abridged puts a digest in the place of a spec with too many values to be checked.
+    if kind in RESET_BY_K0SMOTRON and (why_no_script(bootstrap) or spec.keys() == {"sha256"}):
+        return k0s_reset_commands(spec, controller=kind == K0S_CONTROLLER_CONFIG)
+    return []
 
 
 def pool_reset(spec: Mapping[str, Any]) -> str:

@@ -1,8 +1,8 @@
-"""The reset of a kubeadm server that does not get the script of ``fivespot.guard`` (contract B2.12). Pure.
+"""The reset of a server that does not get the script of ``fivespot.guard`` (contract B2.12). Pure.
 
-That is a node of the control plane, a host of a pool, or one with a list of its own. k0smotron runs the clean-up even
-if the join was refused, as on a permanent node that is listed by mistake. So the join leaves a mark on the server, and
-the clean-up does nothing without it.
+With kubeadm, that is a node of the control plane, a host of a pool, or one with a list of its own. k0smotron runs the
+clean-up even if the join was refused, as on a permanent node that is listed by mistake. So the join leaves a mark on
+the server, and the clean-up does nothing without it. Such a join by k0s leaves no mark, so its reset is only suggested.
 
 The commands have no variables, because the shell of ``sudo`` would expand them first.
 """
@@ -14,6 +14,8 @@ import re
 import shlex
 from collections.abc import Iterable, Mapping
 from typing import Any, Final
+
+from fivespot.guard.spec_fields import k0s_flag_values
 
 from .status import text_at, value_at
 
@@ -90,6 +92,17 @@ def reset_command(kubeadm: Mapping[str, Any], *, guarded: bool) -> str:
     # Some steps always fail, because no server has all of these. So the mark tells whether the clean-up has worked.
     steps = "; ".join([reset, *_NETWORK, f"test ! -e {MARK}"])
     return shlex.join(["sh", "-c", f"test ! -e {MARK} || {{ {steps}; }}"])
+
+
+def k0s_reset_commands(k0s: Mapping[str, Any], *, controller: bool) -> list[str]:
+    """Return what k0smotron runs without a list, on a server that is joined with the spec of a k0s bootstrap object."""
+    service = "k0scontroller" if controller else "k0sworker"
+    stop = f"systemctl stop {service} || rc-service {service} stop || service {service} stop"
+    reset = ["k0s", "reset"]
+    if folders := k0s_flag_values(k0s, "kubelet-root-dir"):
+        reset += ["--kubelet-root-dir", folders[-1]]
+    leave = ["k0s etcd leave"] if controller else []
+    return [*leave, shlex.join(["sh", "-c", stop]), shlex.join(reset)]
 
 
 def erases_etcd(kubeadm: Mapping[str, Any], commands: Iterable[str]) -> bool:

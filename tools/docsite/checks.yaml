@@ -71,7 +71,8 @@ keys:
   codes: [SshKeyMissing]
 hosts:
   finds: >-
-    Nothing would clean up a host of k0smotron, its own clean-up would erase the owner's etcd, it has the address or name of one of the cluster's own nodes, a
+    Nothing would clean up a host of k0smotron, it is [a k0s server that needs a list](cluster-api.md#a-k0s-server-without-the-script),
+    its own clean-up would erase the owner's etcd, it has the address or name of one of the cluster's own nodes, a
     missed clean-up or a join that was called off has left its Node, or it is lent and its Node has the name of another
     host. A note says if [too many hosts](cluster-api.md#many-hosts) go back together.
   codes: [NoCleanUp, ResetErasesEtcd, WrongServer, AlreadyANode, ReserveTooShort]

@@ -73,7 +73,7 @@ reasons:
   FinalizerCleanupTimeout: The deletion of the ScheduledMachine has outlasted 10 minutes plus twice its `nodeDrainTimeout`.
   GracePeriodActive: The machine is no longer desired, and is kept until `status.nextCleanup`.
   Guarded: The Machine was created with the guard, which has not reported the server free yet.
-  NoCleanUp: Nothing would reset the RemoteMachine's server after a lending, so no machine is created.
+  NoCleanUp: Nothing would reset the RemoteMachine's server after a lending, or only k0smotron's own reset, so no machine is created.
   NoWorkloadAccess: The object has no access to its workload cluster, so no machine is created while its spec has `killIfCommands` or `killIfArguments`.
   GuardUnsupported: The bootstrap or infrastructure spec cannot be guarded, so no machine is created while `spec.handback.enforceOnHost` is true.
   HandbackConfirmed: A person has confirmed a hand-back.

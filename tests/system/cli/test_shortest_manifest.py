@@ -110,13 +110,15 @@ def test_doctor_names_a_machine_that_the_next_manager_hands_back_at_once(lab, he
     assert is_lent(lab) is held
 
 
+WINDOWS = {"bootstrapSpec": embedded_spec(STAND_INS.bootstrap, {"provisioner": {"platform": "windows"}})}
 WITHOUT_RESET = pytest.mark.parametrize(
     "spec",
     [
         {"bootstrapSpec": embedded_spec(SIMULATED.bootstrap, {})},
         {"infrastructureSpec": remote_machine({"address": address(1), "provisionJob": {}})},
+        WINDOWS,
     ],
-    ids=["another distribution", "provisionJob"],
+    ids=["another distribution", "provisionJob", "k0s without the script"],
 )
 
 
@@ -142,6 +144,22 @@ def test_doctor_names_a_server_that_the_next_manager_does_not_lend_for_lack_of_a
     lab.rig.do(lab.manager.kill())
     desk.edit(**spec)
     assert "NotLaunchable" in findings(lab)
+
+
+@pytest.mark.contract("B2.12")
+def test_a_k0s_machine_from_before_the_need_for_a_list_stays_also_once_it_gets_one(lab, monkeypatch):
+    with monkeypatch.context() as older:
+        older.setattr("fivespot.controllers.scheduledmachine.observe.spec.clean_up_problem", lambda _: "")
+        desk = lend(lab, **WINDOWS)
+        lab.until(1, "20:00")
+        machine = desk.status["machineRef"]
+        lab.rig.do(lab.manager.kill())
+    lab.start_next_manager()
+    lab.until(1, "21:00")
+    assert (desk.state("Launchable"), desk.status["machineRef"]) == (("False", "NoCleanUp"), machine)
+    desk.edit(infrastructureSpec={"spec": {clean_up_field(STAND_INS.machine.api_version): ["k0s reset"]}})
+    lab.until(1, "22:00")
+    assert (desk.state("Launchable")[0], desk.status["ready"], desk.status["machineRef"]) == ("True", True, machine)
 
 
 @pytest.mark.contract("F1")

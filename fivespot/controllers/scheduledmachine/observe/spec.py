@@ -69,7 +69,7 @@ class SpecView(Switches, frozen=True):
         that is "".
     :param guarded: new machines get the guard, a script that stops the Pods at the deadline; ``guard_problem`` says why
         they cannot.
-    :param clean_up_problem: why nothing would reset the server after a lending.
+    :param clean_up_problem: why the server needs a list of clean-up commands that the spec lacks.
     """
 
     schedule: Reference

@@ -8,6 +8,7 @@ import pytest
 
 from fivespot.api import names
 from fivespot.contract.guard import CLEAN_UP_COMMAND
+from fivespot.controllers.scheduledmachineset import SETS
 from fivespot.lending.reset import SPARE_ETCD
 from fivespot.runtime.resources import NAMESPACES, NODES
 from fivespot.testing.clusterapi import SIMULATED_REMOTE
@@ -73,6 +74,38 @@ def test_a_host_that_nothing_would_reset_is_reported(rig, bootstrap, remote, spe
 def test_a_list_that_erases_the_owners_etcd_is_reported(rig, command, erases):
     lend(rig, "desk", {"address": "192.0.2.7", "cleanUpCommands": [command]}, "KubeadmConfig")
     assert check(rig) == ([("warning", "ResetErasesEtcd")] if erases else [])
+
+
+def apply_patch(objects, finding):
+    objects.edit(**json.loads(shlex.split(finding["command"])[-1])["spec"])
+
+
+def test_a_k0s_controller_gets_a_list_that_leaves_etcd(rig):
+    lend(rig, "desk", {"address": "192.0.2.7"}, "K0sControllerConfig")
+    assert check(rig) == [("error", "NoCleanUp")]
+    apply_patch(rig.named("desk"), *findings(rig))
+    assert rig.named("desk").get()["spec"]["infrastructureSpec"]["spec"]["cleanUpCommands"][0] == "k0s etcd leave"
+    assert check(rig) == []
+
+
+def test_the_list_for_k0s_goes_into_the_template_of_a_set_only_if_every_host_needs_it(lab):
+    lab.lend({}, {}, enforceOnHost=False)
+    lab.rig.do(lab.manager.kill())
+    hosts, windows = lab.rig.of(SETS, "lab"), {"provisioner": {"platform": "windows"}}
+    first, second = hosts.get()["spec"]["hosts"]
+    hosts.edit(hosts=[first, second | {"bootstrap": windows}])
+    lab.rig.wait(5)
+    [finding] = findings(lab.rig)
+    assert ("lab-2" in finding["problem"], finding["also"], "k0s reset" in finding["advice"]) == (True, [], True)
+    assert finding["command"] == "kubectl -n default edit sms/lab"
+
+    hosts.edit(template={"spec": {"bootstrapSpec": {"spec": windows}}})
+    lab.rig.wait(5)
+    [finding] = findings(lab.rig)
+    assert finding["also"] == ["default/lab-2"]
+    apply_patch(hosts, finding)
+    lab.rig.wait(5)
+    assert findings(lab.rig) == []
 
 
 def test_the_commands_of_a_pooled_host_are_those_of_the_pool(rig):

@@ -1,19 +1,20 @@
 """Finds hosts that nothing resets after a lending.
 
-Servers of kubeadm and k0s get a clean-up by default, and others are not lent without a list. That leaves the hosts of
-pools, and lists that cannot work or do harm.
+Servers of kubeadm and most of k0s get a clean-up by default, and others are not lent without a list. That leaves the
+hosts of pools, the k0s servers for which a list can be printed, and lists that cannot work or do harm.
 """
 
 from __future__ import annotations
 
 import json
 import shlex
+from collections import defaultdict
 from collections.abc import Mapping, Sequence
 from typing import Any, Final
 
 from fivespot.cli.shared.cluster.session import Session
-from fivespot.lending.child_kinds import KUBEADM_CONFIG, RESET_BY_K0SMOTRON
-from fivespot.lending.reset import MARK, SPARE_ETCD, clean_up_field, erases_etcd, reset_command
+from fivespot.lending.child_kinds import CARELESS_RESET, KUBEADM_CONFIG, RESET_BY_K0SMOTRON, k0s_reset
+from fivespot.lending.reset import MARK, SPARE_ETCD, clean_up_field, erases_etcd, leaves_reset_to_us, reset_command
 from fivespot.lending.status import items_at, mapping_at, text_at
 from fivespot.runtime import GroupKind, Key
 from fivespot.views.checks.findings import Cause, CheckResult
@@ -26,10 +27,9 @@ _POOLED: Final = GroupKind("infrastructure.cluster.x-k8s.io", "PooledRemoteMachi
 
 def check_clean_ups(hosts: Sequence[Host], result: CheckResult) -> None:
     """Report hosts without working clean-up commands. Those of a pool are left to :func:`check_pools`."""
+    _check_k0s_lists(hosts, result)
     for host in hosts:
-        field = clean_up_field(text_at(host.spec, "infrastructureSpec", "apiVersion"))
-        set_name = set_of(host.obj).name
-        edited = f"sms/{set_name}" if set_name else f"sm/{host.obj.key.name}"
+        field, edited = clean_up_field(host.remote_version), _source(host)
         if host.remote.get("pool") or not host.remote.get(field):
             continue
         if host.bootstrap_kind != KUBEADM_CONFIG:
@@ -37,6 +37,50 @@ def check_clean_ups(hosts: Sequence[Host], result: CheckResult) -> None:
                 _report_clean_up(host, edited, None, result)
         else:
             _check_spares_etcd(host, items_at(host.remote, field), edited, result)
+
+
+def _source(host: Host) -> str:
+    """Return the object to edit, as kubectl names it."""
+    set_name = set_of(host.obj).name
+    return f"sms/{set_name}" if set_name else f"sm/{host.obj.key.name}"
+
+
+def _missing_k0s_list(host: Host) -> tuple[str, ...]:
+    has_no_list = leaves_reset_to_us(host.remote_version, host.remote)
+    return tuple(k0s_reset(mapping_at(host.spec, "bootstrapSpec"))) if has_no_list else ()
+
+
+def _check_k0s_lists(hosts: Sequence[Host], result: CheckResult) -> None:
+    """Report k0s hosts that need a list. This goes by the spec alone, because an older manager still lends them."""
+    missing = [(host, _missing_k0s_list(host)) for host in hosts]
+    by_source: defaultdict[tuple[str, str], set[tuple[str, ...]]] = defaultdict(set)
+    for host, commands in missing:
+        by_source[host.obj.key.namespace, _source(host)].add(commands)
+    for host, commands in missing:
+        if commands:
+            _report_k0s_list(host, commands, result, for_all=len(by_source[host.obj.key.namespace, _source(host)]) == 1)
+
+
+def _report_k0s_list(host: Host, commands: tuple[str, ...], result: CheckResult, *, for_all: bool) -> None:
+    """Report a k0s host without a list.
+
+    :param for_all: every host of its set lacks the same list. In the template, it would replace the script of others.
+    """
+    key, edited, field = host.obj.key, _source(host), clean_up_field(host.remote_version)
+    advice = (
+        "A Machine that exists stays, and no other is created. Check that the address is not that of a permanent "
+        "node, and then add a list, also in your manifest. An empty one counts. "
+    )
+    if for_all:
+        change: object = {"spec": {"infrastructureSpec": {"spec": {field: commands}}}}
+        action = _patch(edited, {"spec": {"template": change}} if set_of(host.obj).name else change)
+        advice += "This one does what k0smotron does without a list:"
+    else:
+        action = f"edit {edited}"
+        advice += f"For what k0smotron does, add {field}: {json.dumps(commands)} to the infrastructure of that host:"
+    problem = f"{key} needs {field}, because {CARELESS_RESET}"
+    cause = Cause((key.namespace, edited, commands), key)
+    result.error("NoCleanUp", problem, advice, f"kubectl -n {key.namespace} {action}", cause=cause)
 
 
 async def check_pools(session: Session, hosts: Sequence[Host], result: CheckResult) -> None:
@@ -98,6 +142,9 @@ def _report_clean_up(host: Host, edited: str, change: object, result: CheckResul
     if host.bootstrap_kind == KUBEADM_CONFIG:
         advice = "Set the commands, also in your manifest. They apply from the next opening on:"
         action = _patch(edited, change)
+    elif commands := k0s_reset(mapping_at(host.spec, "bootstrapSpec")):
+        advice = f"Replace the commands, which are for kubeadm, with {json.dumps(commands)}:"
+        action = f"edit {edited}"
     elif host.bootstrap_kind in RESET_BY_K0SMOTRON:
         advice = "Remove the commands, which are for kubeadm. The server then gets the default clean-up:"
         action = f"edit {edited}"

@@ -217,7 +217,7 @@ def test_the_field_is_that_of_the_api_version():
         ("K0sWorkerConfig", {"provisioner": {"customUserDataRef": {}}}),
     ],
 )
-def test_other_joins_of_k0s_are_left_to_k0smotron(kind, spec):
+def test_other_joins_of_k0s_get_neither_the_script_nor_a_list(kind, spec):
     bootstrap, remote = children(kubeadm=spec, kind=kind)
     assert (has_script(bootstrap), remote) == (False, {})
 
