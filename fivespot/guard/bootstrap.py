@@ -19,8 +19,9 @@ DELIVERY_FOLDER: Final = "/run/fivespot-delivery"
 """The script installs itself from here. So a join that it refuses does not overwrite one that is at work."""
 STATE_FOLDER: Final = "/var/lib/fivespot-host"
 
-_DELIVERED: Final = f"{DELIVERY_FOLDER}/fivespot-host"
-INSTALLED_SCRIPT: Final = f"{STATE_FOLDER}/fivespot-host"
+_SCRIPT: Final = "fivespot-host"
+_DELIVERED: Final = f"{DELIVERY_FOLDER}/{_SCRIPT}"
+INSTALLED_SCRIPT: Final = f"{STATE_FOLDER}/{_SCRIPT}"
 _SPECIAL_BYTE: Final = re.compile(rb"[^-A-Za-z0-9_./:]")
 
 
@@ -102,13 +103,11 @@ def with_guard(
 def _with_script(bootstrap: Mapping[str, Any], settings: Mapping[str, str], *, guarded: bool) -> dict[str, Any]:
     kind = KINDS[bootstrap["apiVersion"], bootstrap["kind"]]
     spec = dict(bootstrap.get("spec") or {})
+    parts = {f"part-{number}": part for number, part in enumerate(program_parts(guarded=guarded), start=1)}
     # k0smotron gives a new folder the permissions of the first file in it.
-    files = [
-        {"path": f"{DELIVERY_FOLDER}/part-{number}", "permissions": "0700", "content": part}
-        for number, part in enumerate(program_parts(guarded=guarded), start=1)
-    ]
+    files = [{"path": f"{DELIVERY_FOLDER}/{name}", "permissions": "0700", "content": parts[name]} for name in parts]
     words = _words({"distribution": kind.distribution, **settings, **layout_settings(kind.distribution, spec)})
-    unpack = _command(f"-c 'cat {' '.join(file['path'] for file in files)} | {UNPACK} >{_DELIVERED}'")
+    unpack = _command(f"-c 'cd {DELIVERY_FOLDER} && cat {' '.join(parts)} | {UNPACK} >{_SCRIPT}'")
     clear = _command(f"{_DELIVERED} clear {words}")
     begin = _command(f"{_DELIVERED} {'arm' if guarded else 'record'} {words}")
     verify = [_command(f"{INSTALLED_SCRIPT} verify {settings['lending']}")] if guarded else []

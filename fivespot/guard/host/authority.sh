@@ -8,13 +8,19 @@ join_wrote_authority() {
     # Releases up to 0.12.0 have recorded no CA.
     recall authority || return 0
     trusted=$fact
-    # A join that gets its CA from a URL is told of no key, but the guard sees that it is under way.
-    if [ -z "$trusted" ] && [ "$window" != none ] && is_joining; then return; fi
     case " $trusted " in *" $(print_authority_checksum) "*) return ;; esac
-    written_during_join || return 1
+    if is_joining; then
+        # A join that gets its CA from a URL is told of no key, but the guard sees that it is under way.
+        if [ -z "$trusted" ] && [ "$window" != none ]; then return; fi
+    else
+        written_during_join || return 1
+    fi
     # A join can break off before it has a CA, and a power cut can leave empty files.
     [ -n "$(print_authority)" ] || { [ ! -s "$KUBELET_CONF" ] && return; }
-    case $trusted in *"$(print_authority | print_key_hash)"*) ;; *) return 1 ;; esac
+    for key in $(print_authority | print_key_hashes); do
+        case $trusted in *"$key"*) return ;; esac
+    done
+    return 1
 }
 
 # The owner may join the same cluster by hand.
@@ -27,13 +33,12 @@ written_during_join() {
 record_trusted_keys() { remember authority "$(print_trusted_keys 2>/dev/null | tr '\n' ' ')"; }
 
 print_trusted_keys() {
+    grep -oE 'sha256:[0-9a-f]{64}' "$TOKEN_FILE"
     if is_kubeadm; then
-        grep -oE 'sha256:[0-9a-f]{64}' "$TOKEN_FILE"
-        trusted=$(print_embedded_authority <"$ROOT$(print_yaml_value kubeConfigPath <"$TOKEN_FILE")")
+        print_embedded_authority <"$ROOT$(print_yaml_value kubeConfigPath <"$TOKEN_FILE")"
     else
-        trusted=$(base64 -d "$TOKEN_FILE" | gzip -d | print_embedded_authority)
-    fi
-    [ -z "$trusted" ] || printf '%s\n' "$trusted" | print_key_hash
+        base64 -d "$TOKEN_FILE" | gzip -d | print_embedded_authority
+    fi | print_key_hashes
 }
 
 # Call this after the join.
@@ -50,16 +55,17 @@ print_embedded_authority() { print_yaml_value certificate-authority-data | base6
 # print_yaml_value KEY: read YAML, and print the first value of that key.
 print_yaml_value() { awk -v key="$1:" '$1 == key { gsub(/["\047]/, ""); print $2; exit }'; }
 
-# Read PEM, and print the bytes of the first certificate as numbers. This saves the need for openssl.
-print_certificate_bytes() {
-    sed -n '/BEGIN CERTIFICATE/,/END CERTIFICATE/{ /END CERTIFICATE/q; /BEGIN CERTIFICATE/!p; }' |
-        base64 -d | od -A n -v -t u1
+# Read certificates, and print the hashes of their public keys, as in kubeadm's caCertHashes. A CA may be a bundle.
+print_key_hashes() {
+    awk '/END CERT/ { print text } { text = /-/ ? "" : text $1 }' | while read -r certificate; do
+        printf %b "$(echo "$certificate" | base64 -d | print_key_in_octal)" | sha256sum
+    done | awk '{ print $1 }'
 }
 
-# Read a certificate, and print the hash of its public key, as kubeadm's caCertHashes has it.
-# In DER, each field has a type, a size and its content. The key is the seventh field of the signed part.
-print_key_hash() {
-    printf %b "$(print_certificate_bytes | awk '
+# In DER, each field has a type, a size and its content. The key is the seventh field of a certificate's signed part.
+# This saves the need for openssl.
+print_key_in_octal() {
+    od -A n -v -t u1 | awk '
         function enter_field(    digits) {
             size = byte[at + 1]
             at += 2
@@ -74,5 +80,5 @@ print_key_hash() {
             for (i = 1; i < 7; i++) { enter_field(); at += size }
             i = at
             for (enter_field(); i < at + size && i < count; i++) printf "\\0%03o", byte[i]
-        }')" | sha256sum | awk '{ print $1 }'
+        }'
 }

@@ -5,9 +5,10 @@ LABEL=5spot.node.cluster.x-k8s.io/stop-at
 ANSWER=$RUN_DIR/answer
 
 # Print the Node's name, which need not be the host's. The certificate's subject has it after "system:node:".
-# In the certificate's encoding, the byte before that text is its length.
+# In the certificate's encoding, the byte before that text is its length. This saves the need for openssl.
 node_name() {
-    print_certificate_bytes <"$CERTIFICATE" | awk '
+    sed -n '/BEGIN CERTIFICATE/,/END CERTIFICATE/{ /END CERTIFICATE/q; /BEGIN CERTIFICATE/!p; }' "$CERTIFICATE" |
+        base64 -d | od -A n -v -t u1 | awk '
         {
             for (i = 1; i <= NF; i++) {
                 byte[++count] = $i

@@ -19,6 +19,7 @@ serve() {
     mkdir -p "$RUN_DIR"
     node_url=
     cause=
+    saw_join=
     await_end
     end_lending "$cause"
     # For a request that is still under way.
@@ -42,10 +43,7 @@ await_end() {
             learn_from_answer
             note_wall_offset
         fi
-        if ! recall joined && [ -s "$CERTIFICATE" ] && [ -s "$KUBELET_CONF" ] && kubelet_is_ours; then
-            remember joined yes
-            record_kubelet_folders
-        fi
+        [ -n "$saw_join" ] || look_for_join
         read_clock
         find_cause
         [ -z "$cause" ] || return 0
@@ -54,6 +52,15 @@ await_end() {
         recall joined && poll
         sleep "$pause"
     done
+}
+
+look_for_join() {
+    [ -s "$CERTIFICATE" ] && [ -s "$KUBELET_CONF" ] && kubelet_is_ours || return 0
+    saw_join=yes
+    recall joined && return
+    record_authority
+    remember joined yes
+    record_kubelet_folders
 }
 
 # Begin a request if one is due, and set $pause. The request runs in the background, where it cannot delay the stop.

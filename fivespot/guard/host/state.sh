@@ -123,8 +123,8 @@ has_our_mark() { { read -r marked <"$MARK"; } 2>/dev/null && [ "$marked" = "$len
 # The fingerprints notice a kubelet that somebody has set up after the lending without a reset.
 kubelet_is_ours() {
     has_our_mark || return 1
-    # The CA was checked before either of these two facts was written.
-    ! has_join_files || recall joined || recall resetting || join_wrote_authority || return 1
+    # The service looks at the CA only once, to save processes. A reset that has begun has looked too.
+    ! has_join_files || [ -n "${saw_join:-}" ] || recall resetting || join_wrote_authority || return 1
     recall left-behind || return 0
     for fingerprint in $(join_fingerprints); do
         case " $fact " in

@@ -52,14 +52,16 @@ def test_a_node_that_the_owner_joins_to_the_same_cluster_the_next_day_stays(serv
     server.bootstrap(guarded=False, join="exit 1")
     record = server.root / "var/lib/fivespot-host/lending"
     os.utime(record, (0, record.stat().st_mtime - 12 * HOUR))
+    server.skip_the_day()
     server.join()
     assert_the_node_stays(server)
 
 
-@pytest.mark.long
-def test_a_node_that_the_owner_sets_up_in_place_of_a_leftover_stays(server: Server) -> None:
-    server.lend(guarded=False)
-    server.reboot()
+@pytest.mark.long(in_ci=[1])
+@pytest.mark.parametrize("guarded", [False, True])
+def test_a_node_that_the_owner_sets_up_in_place_of_a_leftover_stays(server: Server, guarded: bool) -> None:
+    server.lend(guarded=guarded)
+    server.stop_guard()
     server.write(KUBEADM.kubeconfig, kubeconfig(OTHER_CA))
     assert_the_node_stays(server)
 
@@ -72,6 +74,13 @@ def test_a_join_that_is_told_of_no_ca_is_cleaned_up_once_it_has_ended(server: Se
     assert_the_node_goes(server)
 
 
+def test_the_trusted_key_may_be_any_one_of_a_bundle(server: Server) -> None:
+    server.scripts.answer("join-cluster", lambda: server.join(OTHER_CA + CLUSTER_CA))
+    server.bootstrap(guarded=False, join=BREAKS_OFF)
+    assert_the_node_goes(server)
+
+
+@pytest.mark.long(in_ci=[1])
 @pytest.mark.parametrize("authority", [CLUSTER_CA, OTHER_CA], ids=["RSA", "ECDSA"])
 def test_a_discovery_file_names_the_ca_of_a_join_that_broke_off(server: Server, authority: str) -> None:
     server.write("etc/discovery.conf", kubeconfig(authority))
