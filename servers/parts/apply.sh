@@ -14,6 +14,7 @@ prepare() {
     configure_containerd
     start_containerd
     record_owners_images
+    record_owners_logs
     put_file "$KUBELET_DROP_IN"
     put_forwarding_services
     [ -z "$owner" ] || prepare_workstation
@@ -24,11 +25,45 @@ prepare() {
     add_user
 }
 
-run_apply() {
-    if is_lent; then
-        echo "Skipped: it is lent. Run this again when it is back."
-        exit 3
+# prepare.yaml replaces this line by the result of its login.
+say_that_no_login_was_tried() {
+    echo "No login was tried. Try one from another computer: ssh -T -i KEYFILE lending@$name sudo -n true"
+}
+
+# A change of keys disturbs no job, and cannot wait: the cluster needs its new key for the clean-up.
+change_keys_of_lent_server() {
+    home=$(home_of_lending)
+    authorize_key "$ROOT$home"
+    [ -e "$SCRATCH/plan" ] || return 0
+    was_prepared || refuse "It is lent, and this script has not added its user lending, whose keys would change." \
+        "Change $home/.ssh/authorized_keys yourself."
+    is_home_of_lending "$home" || refuse "It is lent, and the user lending cannot use its home, so no key can change." \
+        "Run this again when it is back."
+    stop_if_refused
+    if [ "$command" = apply ]; then
+        planning=false
+        store_record
+        authorize_key "$ROOT$home"
+    else
+        cat "$SCRATCH/plan"
     fi
+}
+
+skip_lent_server() {
+    if getent passwd lending >/dev/null; then
+        change_keys_of_lent_server
+        echo "Skipped all but the keys: it is lent. Run this again when it is back."
+        [ "$command" = check ] || say_that_no_login_was_tried
+    else
+        echo "Skipped: it is lent. Run this again when it is back."
+    fi
+    # clean_up takes any other code than 0 in the second pass for a failed step.
+    planning=true
+    exit 3
+}
+
+run_apply() {
+    if is_lent; then skip_lent_server; fi
     check_system
     check_is_no_node
     check_user_is_ours
@@ -60,6 +95,5 @@ run_apply() {
     else
         echo "All changes are made."
     fi
-    # prepare.yaml replaces this line by the result of its login.
-    echo "No login was tried. Try one from another computer: ssh -T -i KEYFILE lending@$name sudo -n true"
+    say_that_no_login_was_tried
 }

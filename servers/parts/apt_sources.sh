@@ -7,9 +7,9 @@ apt_says() {
 
 # Succeed if the key at a URL verifies Kubernetes' repository.
 verify_with_key() {
-    rm -f "$SCRATCH/key.asc"
+    rm -f "$DOWNLOADS/key.asc"
     {
-        "$ROOT/usr/lib/apt/apt-helper" download-file "$1" "$SCRATCH/key.asc" &&
+        "$ROOT/usr/lib/apt/apt-helper" download-file "$1" "$DOWNLOADS/key.asc" &&
             apt_get_with_kubernetes -o APT::Update::Error-Mode=any update
     } >"$SCRATCH/verification" 2>&1 </dev/null
 }
@@ -26,7 +26,7 @@ verify_with_renewed_key() {
 
 # Make Kubernetes' repository the only source. If it cannot be used, fail, and set $source_fault and $source_remedy.
 add_kubernetes_source() {
-    echo "deb [signed-by=$SCRATCH/key.asc] $repository/ /" >"$SCRATCH/sources/fivespot-prepare.list"
+    echo "deb [signed-by=$DOWNLOADS/key.asc] $repository/ /" >"$SCRATCH/sources/fivespot-prepare.list"
     key_url=${repository_key:-$repository/Release.key}
     ! verify_with_key "$key_url" || return 0
     errors=$(apt_says "$SCRATCH/verification")
@@ -58,11 +58,11 @@ add_owners_sources() {
         ' >"$SCRATCH/sources/$(echo "${file#"$ROOT/etc/apt/"}" | tr / _)"
     done
     find "$ROOT/var/lib/apt/lists" -maxdepth 1 ! -type d ! -name lock \
-        -exec cp -npP -t "$SCRATCH/lists" {} + 2>/dev/null || true
+        -exec cp -npP -t "$DOWNLOADS/lists" {} + 2>/dev/null || true
 }
 
 fetch_package_lists() {
-    mkdir -p "$SCRATCH/sources" "$SCRATCH/lists/partial" "$SCRATCH/cache/archives/partial"
+    mkdir -p "$SCRATCH/sources" "$DOWNLOADS/lists/partial" "$DOWNLOADS/cache/archives/partial"
     source_fault=
     # If the repository's own key does not help, the owner may have an entry with one that does.
     if echo "$wanted" | grep -q kube && add_kubernetes_source; then

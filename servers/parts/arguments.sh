@@ -29,7 +29,7 @@ Run it as root on a server that is to be lent to a kubeadm cluster.
 
 Only a login from another computer shows that the cluster can use the server. prepare.yaml ends with one.
 
-Exit codes: 0 done, 1 refused and unchanged, 2 wrong arguments or a failed step, 3 lent and unchanged.
+Exit codes: 0 done, 1 refused and unchanged, 2 wrong arguments or a failed step, 3 lent, so only the keys are done.
 TEXT
 }
 

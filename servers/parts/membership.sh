@@ -3,11 +3,10 @@
 GUARD=$ROOT/usr/local/bin/fivespot-host
 MARK=$ROOT/var/lib/kubelet/fivespot-lending
 LENDING_STATE=/var/lib/fivespot-host
-RESET='kubeadm reset --force --skip-phases=remove-etcd-member --cri-socket unix:///run/containerd/containerd.sock'
-if [ -e "$MARK" ] && [ -e "$ROOT$LENDING_STATE/fivespot-host" ]; then RESET="sh $LENDING_STATE/fivespot-host clean-up"; fi
 KUBEADM_NODE='/etc/kubernetes/kubelet.conf /etc/kubernetes/bootstrap-kubelet.conf /etc/kubernetes/manifests/*.yaml
     /var/lib/kubelet/pki/kubelet-client-current.pem'
-OTHER_NODE='/var/lib/rancher/k3s/agent /var/lib/rancher/rke2/agent /var/lib/k0s/kubelet /var/snap/microk8s'
+OTHER_NODE='/var/lib/rancher/k3s/agent /var/lib/rancher/rke2/agent /var/lib/k0s/kubelet.conf /var/lib/k0s/kubelet
+    /var/snap/microk8s'
 POD_NETWORK='/etc/cni/net.d/*.conf /etc/cni/net.d/*.conflist /sys/class/net/cni0 /sys/class/net/flannel*
     /sys/class/net/cilium_host /sys/class/net/*.calico /sys/class/net/kube-*'
 
@@ -42,14 +41,32 @@ is_lent() {
 # The next join cleans such a server up.
 awaits_reset() { [ -e "$MARK" ] && ! is_active kubelet; }
 
+# Print a path that shows a node of another distribution. A clean-up leaves the kubelet's empty folders, and what Pods
+# have made in its folders for plugins.
+other_node() {
+    existing "$OTHER_NODE" | while read -r path; do
+        [ -z "$(find -H "$ROOT$path" -maxdepth 2 -name '*plugins*' -prune -o ! -type d -print -quit)" ] || echo "$path"
+    done | sed -n 1p
+}
+
+# Print the steps that end a node of kubeadm, and delete nothing of the owner's.
+steps_to_end_node() {
+    if [ -e "$MARK" ] && [ -e "$ROOT$LENDING_STATE/fivespot-host" ]; then
+        printf %s "run 'sh $LENDING_STATE/fivespot-host clean-up'. If that leaves the file, "
+    fi
+    echo "run 'systemctl disable --now kubelet', move these files to another folder, and reboot:" \
+        "$(existing "$KUBEADM_NODE /etc/kubernetes/pki/ca.crt" | paste -s -d ' ')." \
+        "Avoid 'kubeadm reset', which also deletes admin.conf, all keys in /etc/kubernetes/pki, and /var/lib/etcd."
+}
+
 check_is_no_node() {
-    found=$(first_existing "$OTHER_NODE")
+    found=$(other_node)
     [ -z "$found" ] || refuse "It is or was a node of another cluster, because $found exists." \
         "Take it off the list, or uninstall that distribution and reboot."
     found=$(first_existing "$KUBEADM_NODE")
     if [ -n "$found" ] && ! awaits_reset; then
         refuse "It is or was a node of a cluster, because $found exists." \
-            "Take it off the list. If no cluster needs it, run '$RESET', and reboot."
+            "Take it off the list. If no cluster needs it, $(steps_to_end_node)"
     fi
     ! was_prepared || return 0
     found=$(existing "$POD_NETWORK" | while read -r path; do
@@ -65,7 +82,7 @@ check_is_no_node() {
 check_is_reset() {
     found=$(first_existing "$KUBEADM_NODE")
     [ -z "$found" ] || refuse "It is not reset, because $found exists." \
-        "Wait for the provider's reset. If it does not come, and no cluster needs this server, run '$RESET'."
+        "Wait for the provider's reset. If it does not come, and no cluster needs this server, $(steps_to_end_node)"
     if is_active containerd && [ -n "$(ctr --namespace k8s.io tasks list --quiet)" ]; then
         refuse "Containers of a cluster still run on it." "Reboot it."
     fi

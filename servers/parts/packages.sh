@@ -17,7 +17,7 @@ apt_get() {
 # Kubernetes' repository is known only to these calls, so the owner's updates never depend on it.
 apt_get_with_kubernetes() {
     apt_get -o Dir::Etc::SourceList=/dev/null -o "Dir::Etc::SourceParts=$SCRATCH/sources" \
-        -o "Dir::State::Lists=$SCRATCH/lists" -o "Dir::Cache=$SCRATCH/cache" "$@"
+        -o "Dir::State::Lists=$DOWNLOADS/lists" -o "Dir::Cache=$DOWNLOADS/cache" "$@"
 }
 
 # shellcheck disable=SC2086

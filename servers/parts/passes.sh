@@ -1,6 +1,9 @@
 # The two passes: how a step announces a change, refuses, warns or fails.
 
+# Only root may read it, because the owner's settings and apt sources can have passwords.
 SCRATCH=$ROOT/var/cache/fivespot-prepare
+# apt downloads and verifies as a user of its own, who has to reach this folder. It gets nothing secret.
+DOWNLOADS=$SCRATCH-downloads
 planning=true
 
 fail() {
@@ -40,7 +43,7 @@ stays() { $planning || echo "Stays: $*"; }
 
 clean_up() {
     code=$?
-    rm -rf "$SCRATCH"
+    rm -rf "$SCRATCH" "$DOWNLOADS"
     # A step that fails by itself must not look like a refusal.
     $planning || [ $code = 0 ] || exit 2
 }

@@ -7,6 +7,7 @@
 #   host-id   the hostID, which the script of a join compares with that of its spec
 #   listed-as the name and the endpoint in the list, which that script compares if either side has no hostID
 #   key       the latest key of the cluster, and key-from, the networks to which this script has limited it
+#   owners-logs  the logs of Pods that were there before the preparation
 #   before/   a copy of each file that was replaced
 #   pending/  steps that are due, and whose result cannot be seen afterwards, such as a restart
 

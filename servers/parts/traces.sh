@@ -22,10 +22,21 @@ remove_clusters_images() {
 }
 
 # The owner may use folders of these names too. The kubelet's links lead into its folders NAMESPACE_POD_UID.
+logs_of_pods() {
+    find "$ROOT/var/log/containers" -maxdepth 1 -regextype posix-extended -regex '.*/[a-z0-9._-]+' \
+        -lname '/var/log/pods/*' -printf '/var/log/containers/%f\n' 2>/dev/null || true
+    find "$ROOT/var/log/pods" -maxdepth 1 -regextype posix-extended -regex '.*/([a-z0-9.-]+_){2}[0-9a-f-]{32,36}' \
+        -type d -printf '/var/log/pods/%f\n' 2>/dev/null || true
+}
+
+# Before the first lending, such logs are from a node that the owner has had.
+record_owners_logs() { $planning || was_prepared || note owners-logs "$(logs_of_pods)"; }
+
 remove_logs_of_pods() {
-    find "$ROOT/var/log/containers" -maxdepth 1 -lname '/var/log/pods/*' -delete 2>/dev/null || true
-    find "$ROOT/var/log/pods" -maxdepth 1 -type d -regextype posix-extended -regex '.*/[^/_]+_[^/_]+_[0-9a-f-]{32,36}' \
-        -exec rm -rf --one-file-system {} + 2>/dev/null || true
+    noted owners-logs >"$SCRATCH/owners-logs"
+    logs_of_pods | grep -vxFf "$SCRATCH/owners-logs" | while read -r path; do
+        rm -rf --one-file-system "$ROOT$path" || true
+    done
     rmdir "$ROOT/var/log/containers" "$ROOT/var/log/pods" 2>/dev/null || true
 }
 
@@ -34,7 +45,7 @@ remove_traces_of_lendings() {
     will "remove the cluster's images, logs and network plugin" || return 0
     remove_clusters_images
     # The owner may have installed k3s since, which has its logs in the same folders.
-    [ -z "$(first_existing "$OTHER_NODE")" ] || return 0
+    [ -z "$(other_node)" ] || return 0
     remove_logs_of_pods
     for path in /etc/cni/net.d/10-flannel.conflist /var/lib/cni/flannel /var/lib/cni/networks/cbr0 \
         /run/cluster-api /run/kubeadm "$LENDING_STATE" /run/fivespot-host; do

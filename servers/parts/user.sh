@@ -17,6 +17,8 @@ home_of_lending() {
     if [ -n "$listed" ] && can_use_home "$listed"; then echo "$listed"; else echo $OWN_HOME; fi
 }
 
+is_home_of_lending() { getent passwd lending | grep -qF ":$1:"; }
+
 # Another server may have removed a shared home, or given it to its own user lending.
 can_use_home() {
     [ -d "$ROOT$1" ] || return 1
@@ -41,8 +43,7 @@ add_user() {
             # Without PAM, sshd takes the default "!" for a locked account.
             quietly useradd --system --password '*' --no-create-home --home-dir $OWN_HOME --shell /bin/bash lending
         fi
-    elif ! getent passwd lending | grep -qF ":$home:" &&
-        will "give lending the home $OWN_HOME, because it cannot use its own"; then
+    elif ! is_home_of_lending "$home" && will "give lending the home $OWN_HOME, because it cannot use its own"; then
         add_to_record home $OWN_HOME
         quietly usermod --home $OWN_HOME lending
     fi

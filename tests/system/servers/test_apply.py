@@ -221,3 +221,14 @@ def test_the_packed_script_does_what_its_folder_does(new_server, tmp_path):
         server.write("/run/addresses", "2: eno1 inet 192.0.2.41/24\n")
         server.succeed("apply", "--workstation=ana")
     assert servers[0].state("/etc", "/usr/local", RECORD) == servers[1].state("/etc", "/usr/local", RECORD)
+
+
+def test_only_root_can_read_the_copies_of_files_with_passwords(server):
+    server.write(CONFIG, f"# hunter2\n{server.read(CONFIG)}")
+    server.write("/etc/apt/sources.list.d/private.list", "# deb https://ana:hunter2@apt.example.com /\n")
+    # Whenever apt runs, this lists the copies, and those to which no folder that is closed to others leads.
+    look = 'find "$ROOT/var" "$ROOT/run" {} -type f ! -path "*/run/active/*" -exec grep -l hunter2 {{}} + >>"$ROOT/{}"'
+    lines = [look.format("", "all"), look.format("-type d ! -perm /go=x -prune -o", "open")]
+    server.write("/bin/apt-get", server.read("/bin/apt-get").replace("PATH=", "\n".join([*lines, "PATH="])))
+    server.succeed("apply")
+    assert ("private.list" in server.read("/all"), server.read("/open")) == (True, "")

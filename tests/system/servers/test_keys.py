@@ -2,7 +2,7 @@
 
 import pytest
 
-from .server import HOME, KEY
+from .server import HOME, KEY, RECORD
 
 KEYS = f"{HOME}/.ssh/authorized_keys"
 NEW = "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAINewForTests"
@@ -66,3 +66,29 @@ def test_a_limit_that_somebody_has_written_is_only_narrowed(prepared, written, r
     assert prepared.read(KEYS) == f"{result or written} {KEY} ours\n"
     prepared.succeed("apply", "--key-from=192.0.0.0/16")
     assert ("/16" in prepared.read(KEYS)) == (written == "no-pty")
+
+
+@pytest.mark.long(in_ci=[0])
+@pytest.mark.parametrize(("guarded", "release"), [(False, None), (True, None), (True, "0.9.0"), (False, "0.11.0")])
+def test_keys_and_nothing_else_change_on_a_lent_server(server, guarded, release):
+    assert (server.prepare_as(release) if release else server.run("apply")).code == 0
+    server.lend(guarded=guarded)
+    lent = server.state()
+    [keys] = [path for path in lent if path.endswith("/authorized_keys")]
+    preview = server.run("check", f"--key={NEW}")
+    assert (preview.code, "To do" in preview.output, server.state()) == (3, True, lent)
+
+    assert server.run("apply", f"--key={NEW}", "--workstation=ana", "--kubernetes=1.35").code == 3
+    assert server.read(keys) == f"{KEY}\n{NEW}\n"
+    assert server.run("apply", f"--key={NEW}", f"--remove-key={KEY}").code == 3
+    assert server.read(keys) == f"{NEW}\n"
+    changed = {path for path, _ in server.state().items() ^ lent.items()}
+    assert {path for path in changed if not path.startswith(RECORD)} == {keys}
+
+
+def test_a_lent_server_whose_keys_cannot_change_does_not_count_as_done(server):
+    server.write("/etc/passwd", "lending:x:1001:1001::/home/lending:/bin/sh\n")
+    server.write("/home/lending/.ssh/authorized_keys", f"{KEY}\n")
+    server.lend()
+    server.refuses("apply", naming="lent", code=3)
+    server.refuses("apply", f"--key={NEW}", naming="authorized_keys")

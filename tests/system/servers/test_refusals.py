@@ -18,7 +18,7 @@ SERVICE = {"/lib/systemd/system/nfs-server.service": ""}
         ("/proc/sys/kernel/hostname", "lab-10\n", "lab-10"),
         ("/etc/kubernetes/kubelet.conf", "", "kubelet.conf"),
         ("/etc/kubernetes/manifests/etcd.yaml", "", "etcd.yaml"),
-        ("/var/lib/kubelet/pki/kubelet-client-current.pem", "", "kubeadm reset"),
+        ("/var/lib/kubelet/pki/kubelet-client-current.pem", "", "kubelet-client-current.pem"),
         ("/var/lib/rancher/k3s/agent/kubelet.kubeconfig", "", "k3s"),
         ("/var/lib/k0s/kubelet/config", "", "k0s"),
         ("/etc/cni/net.d/10-calico.conflist", "", "10-calico.conflist"),
@@ -147,12 +147,25 @@ def test_a_prepared_server_that_has_joined_another_cluster(server):
         server.refuses(command, naming="kubelet.conf")
 
 
+def test_a_former_node_is_accepted_once_the_files_that_the_refusal_names_are_moved(server):
+    owners = ("/etc/kubernetes/admin.conf", "/etc/kubernetes/pki/ca.key")
+    nodes = ("/etc/kubernetes/kubelet.conf", "/etc/kubernetes/manifests/etcd.yaml", "/etc/kubernetes/pki/ca.crt")
+    for path in (*owners, *nodes):
+        server.write(path)
+    output = server.refuses("check", naming="kubelet.conf")
+    assert tuple(path for path in (*owners, *nodes) if path in output) == nodes
+    for path in nodes:
+        server.path(path).unlink()
+    server.succeed("check")
+
+
 def test_undo_waits_until_the_server_is_back_and_reset(server):
     server.succeed("apply")
     server.lend()
     server.refuses("undo", naming="lent")
     server.hand_back(reset=False)
-    server.refuses("undo", naming="kubeadm reset")
+    server.write("/var/lib/fivespot-host/fivespot-host")
+    server.refuses("undo", naming="fivespot-host clean-up")
     server.path("/etc/kubernetes/kubelet.conf").unlink()
     for path, content, naming in (
         ("/run/tasks/job", "", "Containers"),

@@ -1,5 +1,8 @@
 """`prepare-server undo` restores a server, and spares what is the owner's."""
 
+import os
+import stat
+
 import pytest
 
 from support.apt_repository import Package
@@ -121,6 +124,7 @@ def test_firewalld_gets_its_rules_at_once_and_for_later_and_keeps_the_owners(ser
         "/var/log/containers/nginx/access.log",
         "/var/log/containers/shop.log",
         "/var/log/pods/shop_backup_2024/0.log",
+        "/var/log/pods/shop_web_11111111-2222-3333-4444-555555555555/web/0.log",
         "/var/lib/containerd/images/mine",
     ],
 )
@@ -133,6 +137,21 @@ def test_what_the_owner_has_in_the_kubelets_places_stays(server, path):
     server.succeed("apply")
     server.succeed("undo")
     assert server.state(*RESTORED) == before
+
+
+def test_what_a_clean_up_leaves_of_the_kubelets_folders_is_not_taken_for_a_node(server):
+    server.succeed("apply")
+    server.lend()
+    server.hand_back()
+    for kubelet in ("/var/lib/kubelet", "/var/lib/k0s/kubelet"):
+        for folder in ("pods", "pki", "plugins/csi", "plugins_registry", "device-plugins"):
+            server.path(f"{kubelet}/{folder}").mkdir(parents=True)
+        for socket in ("plugins/csi/csi.sock", "plugins_registry/csi.sock", "device-plugins/gpu.sock"):
+            os.mknod(server.path(f"{kubelet}/{socket}"), stat.S_IFSOCK)
+    server.succeed("apply")
+    server.succeed("undo")
+    assert not server.path("/var/log/pods").exists()
+    server.succeed("check")
 
 
 def test_flannel_among_the_owners_own_network_plugins_stays(server):
