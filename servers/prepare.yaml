@@ -1,81 +1,20 @@
 # Runs prepare-server on the hosts that `fivespot prepare` has chosen, and then logs in to each as the cluster will.
-#
-# By itself, it asks that command for the hosts of ./lab.yaml, with ./preparation.yaml and ./lab-key.pub:
-#
-#   ansible-playbook servers/prepare.yaml --ask-become-pass [--check] [-e command=check|apply|undo] [-e only=lab-1,lab-2]
+# That command names its plan in the variable FIVESPOT_PREPARE_PLAN.
 - name: Read the list of servers
   # With --limit this play would be skipped, and the run would succeed without doing anything.
   # This line is read without a host, so the only variables that it does not know are those of -e.
   hosts: >-
-    {{ undef(hint='Write --only NAME, or for the playbook -e only=NAME, in place of --limit.') if ansible_limit is defined
-    else undef(hint='The playbook has no option ' ~ query('varnames', unknown) | join(', ') ~ '. Use only command and only.')
+    {{ undef(hint='Run fivespot prepare FILE in place of the playbook.') if not lookup('env', 'FIVESPOT_PREPARE_PLAN')
+    else undef(hint='Write --only NAME in place of --limit.') if ansible_limit is defined
+    else undef(hint='The playbook has no option ' ~ query('varnames', unknown) | join(', ') ~ '. See fivespot prepare --help.')
     if query('varnames', unknown) else 'localhost' }}
   gather_facts: false
   vars:
-    unknown: "^(?!_|ansible_|vault_|(command|only|unknown|groups|hostvars|omit|play_hosts|playbook_dir|role_names|vars)$)"
+    unknown: "^(?!_|ansible_|vault_|(unknown|groups|hostvars|omit|play_hosts|playbook_dir|role_names|vars)$)"
   tasks:
-    - name: Read the options
-      ansible.builtin.set_fact:
-        here: "{{ lookup('env', 'PWD') }}"
-        plan_file: "{{ lookup('env', 'FIVESPOT_PREPARE_PLAN') }}"
-        step: >-
-          {{ {'check': 'check', 'apply': 'check' if ansible_check_mode else 'apply',
-          'undo': 'check-undo' if ansible_check_mode else 'undo'}.get(command | default('apply'), '') }}
-
-    - name: Stop if an option is wrong
-      ansible.builtin.fail:
-        msg: "{{ 'Write --only in place of -e only.' if step else 'command has to be check, apply or undo.' }}"
-      when: step == '' or (plan_file != '' and only is defined)
-
-    - name: Find the file with the sets
-      when: plan_file == ''
-      block:
-        - name: Read the setting hosts_from
-          vars:
-            settings: "{{ lookup('file', here ~ '/preparation.yaml') if (here ~ '/preparation.yaml') is exists else '' }}"
-          ansible.builtin.set_fact:
-            hosts_file: "{{ (settings | from_yaml | default({}, true)).hosts_from | default('lab.yaml', true) }}"
-      rescue:
-        - name: Stop if the settings cannot be read
-          ansible.builtin.fail:
-            msg: Cannot read preparation.yaml. Check that it is saved as UTF-8, and is valid YAML.
-
-    - name: Ask fivespot for the hosts
-      ansible.builtin.command:
-        argv: >-
-          {{ ['fivespot', 'prepare', '--print-plan'] + (['--undo'] if 'undo' in step else [])
-          + (['--only=' ~ only] if only is defined else []) + ['--', hosts_file] }}
-        chdir: "{{ here }}"
-      become: false
-      check_mode: false
-      register: answer
-      changed_when: false
-      failed_when: false
-      when: plan_file == ''
-
-    - name: Stop if it has no answer
-      ansible.builtin.fail:
-        msg: >-
-          {{ answer.stderr if answer.stderr | default('') is search('(?m)^fivespot: ')
-          else 'The playbook needs the command fivespot of the same release on the PATH. Install it with pipx. '
-          ~ answer.stderr | default(answer.msg, true) }}
-      when: plan_file == '' and answer.rc | default(1) != 0
-
     - name: Read the hosts
       ansible.builtin.set_fact:
-        plan: "{{ (lookup('file', plan_file) if plan_file else answer.stdout) | from_json }}"
-
-    - name: Find the cluster's version
-      when: "'undo' not in step"
-      block:
-        - name: Read the cluster's version
-          ansible.builtin.set_fact:
-            version: "{{ plan.kubernetes if plan.kubernetes
-              else (lookup('pipe', 'cd ' ~ here | quote ~ ' && kubectl version -o json') | from_json).serverVersion.gitVersion }}"
-      rescue:
-        - name: Stop if it is not known
-          ansible.builtin.fail:
-            msg: kubectl does not reach the cluster. Repair that, or write its version under kubernetes in preparation.yaml.
+        plan: "{{ lookup('file', lookup('env', 'FIVESPOT_PREPARE_PLAN')) | from_json }}"
 
     - name: Add each host
       loop: "{{ plan.hosts }}"
@@ -90,7 +29,9 @@
         login_key: "{{ item.login_key }}"
         port_is_listed: "{{ 'port' in item }}"
         login_wanted: "{{ plan.check_login }}"
-        script_arguments: "{{ step }} {{ item.options }} --kubernetes {{ version | default('') | quote }}"
+        script_arguments: >-
+          {{ ('check-undo' if plan.undo else 'check') if ansible_check_mode else ('undo' if plan.undo else 'apply') }}
+          {{ item.options }} --kubernetes {{ plan.kubernetes | quote }}
 
 - name: Run prepare-server
   hosts: fivespot_chosen
@@ -130,7 +71,7 @@
         msg: >-
           {{ result.stdout_lines | select | reject('match', untried) | list if 'stdout_lines' in result
           else result.msg }}
-      # 3 stands for a server that is lent.
+      # 3 stands for a server that is lent, on which only the keys change.
       failed_when: result.rc | default(2) not in [0, 3]
 
     - name: Check the result
@@ -201,5 +142,5 @@
         - name: Show the result
           ansible.builtin.debug:
             msg: >-
-              {{ 'It is prepared.' if tries_login
+              {{ ('The cluster can log in.' if result.rc == 3 else 'It is prepared.') if tries_login
               else untried ~ ', because ' ~ (login_key ~ ' is missing.' if login_wanted | bool else 'check_login is false.') }}

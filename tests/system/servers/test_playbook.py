@@ -1,6 +1,5 @@
-"""The real Ansible runs the playbook on the hosts of `lab.yaml`. A stand-in for ssh leads to their folders."""
+"""The real Ansible runs the playbook of `fivespot prepare` on the hosts of `lab.yaml`. A stand-in is its ssh."""
 
-import json
 import os
 import re
 import subprocess
@@ -17,7 +16,6 @@ from support.transcript import DOCS
 
 from .server import HOME, KEY, OWNERS_RULE, RECORD, REPOSITORY
 
-PLAYBOOK = "ansible-playbook servers/prepare.yaml --ask-become-pass"
 COMMAND = "fivespot prepare lab.yaml --ask-become-pass"
 PASSWORD = "open sesame"
 PREPARED = "It is prepared."
@@ -51,20 +49,16 @@ class Checkout:
 
     def __init__(self, home, new_server):
         self.home, self._new_server, self._hosts = home, new_server, []
-        (home / "servers").symlink_to(REPOSITORY / "servers")
-        (home / "lab-key.pub").write_text(f"{KEY} Ana's laptop $HOME\n")
+        (home / "cluster-key.pub").write_text(f"{KEY} Ana's laptop $HOME\n")
         # The stand-in for ssh takes the public key for the private one.
-        (home / "lab-key").write_text(KEY)
+        (home / "cluster-key").write_text(KEY)
         (home / "preparation.yaml").write_text(read_page(PREPARE).files["preparation.yaml"])
         write_file(home / "bin/ssh", SSH)
         write_file(home / "bin/sudo", SUDO)
         write_file(home / "bin/id", "#!/bin/sh\necho root\n")
         write_file(home / "bin/journalctl", "#!/bin/sh\necho sshd has turned lending away\n")
-        self.set_cluster_version("v1.34.3")
-
-    def set_cluster_version(self, version):
-        answer = json.dumps({"serverVersion": {"gitVersion": version}})
-        write_file(self.home / "bin/kubectl", f"#!/bin/sh\necho '{answer}'\n")
+        # The command would ask the API server, and there is none.
+        self.add_setting("kubernetes: v1.34.3")
 
     def list_host(self, *, on=True, **fields):
         number = len(self._hosts) + 1
@@ -91,7 +85,7 @@ class Checkout:
         edit(machine_set["spec"])
         (self.home / "lab.yaml").write_text(yaml.safe_dump_all([schedule, machine_set, None]))
 
-    def play(self, options="", command=PLAYBOOK):
+    def play(self, options="", command=COMMAND):
         """Return the exit code, what became of each host, and the output."""
         environment = {
             "HOME": str(self.home),
@@ -102,8 +96,9 @@ class Checkout:
             # The playbook has to overrule it.
             "ANSIBLE_HOST_KEY_CHECKING": "false",
         }
+        key = "" if "--undo" in options or "fivespot" not in command else "--key cluster-key"
         done = subprocess.run(
-            f"{command} {options}",
+            f"{command} {key} {options}",
             shell=True,
             cwd=self.home,
             env=environment,
@@ -141,7 +136,7 @@ def test_servers_that_are_off_refused_or_lent_do_not_stop_the_others(checkout):
         "lab-4": ["changed"],
         "lab-5": ["changed"],
     }, output
-    assert ("kubeadm reset" in output, PASSWORD in output) == (True, False)
+    assert ("kubelet.conf" in output, PASSWORD in output) == (True, False)
     assert (node.state(), lent.state()) == untouched
     assert plain.read(f"{HOME}/.ssh/authorized_keys") == f"{KEY}\n"
     assert desk.read(f"{RECORD}/host-id") == "SN 'ä'\n"
@@ -149,10 +144,9 @@ def test_servers_that_are_off_refused_or_lent_do_not_stop_the_others(checkout):
     assert "from 192.0.2.0/24" in plain.read("/etc/ufw/rules")
     assert [each.path("/etc/sudoers.d/take-back").exists() for each in (plain, desk)] == [False, True]
 
-    assert checkout.play("-e only=lab-4,lab-5")[:2] == (0, {"lab-4": [], "lab-5": []})
-    (checkout.home / "bin/kubectl").unlink()
-    (checkout.home / "lab-key.pub").unlink()
-    assert checkout.play("-e command=undo -e only=lab-4")[:2] == (0, {"lab-4": ["changed"]})
+    assert checkout.play("--only lab-4,lab-5")[:2] == (0, {"lab-4": [], "lab-5": []})
+    (checkout.home / "cluster-key.pub").unlink()
+    assert checkout.play("--undo --only lab-4")[:2] == (0, {"lab-4": ["changed"]})
     assert (plain.read("/etc/ufw/rules"), "lending" in desk.read("/etc/passwd")) == (OWNERS_RULE, True)
 
 
@@ -161,16 +155,15 @@ def test_the_command_prepares_a_server_and_undoes_that_after_it_has_left_the_lis
     leaving, staying = checkout.list_host(hostID="{{ 6 * 7 }}"), checkout.list_host()
     checkout.list_host(infrastructure={"address": "192.0.2.43", "user": "root"})
     checkout.edit_set(lambda spec: spec["template"].update(metadata={"labels": {"workstation-login": "ana"}}))
-    checkout.add_setting("kubernetes: v1.34")
     before = leaving.state("/etc", HOME)
-    code, hosts, output = checkout.play(command=COMMAND)
+    code, hosts, output = checkout.play()
     assert (code, hosts) == (1, {"lab-1": ["changed"], "lab-2": ["changed"], "lab-3": ["failed"]}), output
     assert (output.count(PREPARED), "user: lending" in output) == (2, True)
     assert leaving.read(f"{RECORD}/host-id") == "{{ 6 * 7 }}\n"
     assert leaving.read("/etc/sudoers.d/take-back").startswith("ana ")
 
     checkout.edit_set(lambda spec: spec["hosts"].pop(0))
-    code, hosts, output = checkout.play("--undo --only 192.0.2.41", COMMAND)
+    code, hosts, output = checkout.play("--undo --only 192.0.2.41")
     assert (code, hosts) == (0, {"192.0.2.41": ["changed"]}), output
     assert (leaving.state("/etc", HOME), staying.path(RECORD).exists()) == (before, True)
 
@@ -183,7 +176,7 @@ def test_hosts_of_one_name_in_two_sets_are_both_prepared(checkout):
     host = {**first["spec"]["hosts"].pop(), "name": "lab-1"}
     second = {**first, "metadata": {"name": "annex", "namespace": "annex"}, "spec": {**first["spec"], "hosts": [host]}}
     (checkout.home / "lab.yaml").write_text(yaml.safe_dump_all([first, second]))
-    code, hosts, output = checkout.play("-e ansible_timeout=20")
+    code, hosts, output = checkout.play("-- -e ansible_timeout=20")
     assert (code, hosts) == (0, {"lab/lab-1": ["changed"], "annex/lab-1": ["changed"]}), output
     assert [server.path(RECORD).exists() for server in servers] == [True, True]
 
@@ -193,8 +186,7 @@ def test_the_guide_prepares_all_servers_with_one_command_and_upgrades_one_first(
     servers = [checkout.list_host() for _ in range(2)]
     settings = (checkout.home / "preparation.yaml").read_text()
     for page, version in (("forty-servers.md", "v1.34.3"), ("routine-tasks.md", "v1.35.0")):
-        # The command would ask the API server, and there is none.
-        (checkout.home / "preparation.yaml").write_text(f"{settings}kubernetes: {version}\n")
+        (checkout.home / "preparation.yaml").write_text(settings.replace("v1.34.3", version))
         [block] = blocks_run_by(DOCS / "guides" / page, "tests/system/servers/test_playbook.py")
         command = block.steps[0].script.strip().replace("kubectl fivespot", "kubectl-fivespot")
         # It asks for the password by itself only at a terminal.
@@ -207,26 +199,26 @@ def test_the_guide_prepares_all_servers_with_one_command_and_upgrades_one_first(
 def test_a_server_is_called_prepared_only_after_a_login(checkout, fault, remedy):
     server, _ = checkout.list_host(), checkout.list_host()
     if fault == "another key":
-        (checkout.home / "lab-key").write_text("ssh-ed25519 other")
+        (checkout.home / "cluster-key").write_text("ssh-ed25519 other")
     else:
         server.write("/etc/ssh/sshrc", "Welcome\n")
-    code, hosts, output = checkout.play("-e only=lab-1")
-    assert (code, hosts) == (2, {"lab-1": ["changed", "failed"]}), output
+    code, hosts, output = checkout.play("--only lab-1")
+    assert (code, hosts) == (1, {"lab-1": ["changed", "failed"]}), output
     assert (PREPARED in output, "check_login" in output, "turned lending away" in output) == (False, True, True)
     assert [word for word in ("ssh-keygen", "sshrc", "Match User") if word in output] == [remedy]
-    assert checkout.play("-e only=lab-1 --check")[0] == 2
+    assert checkout.play("--only lab-1 --check")[0] == 1
 
-    (checkout.home / "lab-key").write_text(KEY)
+    (checkout.home / "cluster-key").write_text(KEY)
     code, hosts, output = checkout.play()
     assert hosts["lab-2"] == ["changed"]
     assert output.count(PREPARED) == (2 if fault == "another key" else 1)
 
 
 @pytest.mark.long
-@pytest.mark.parametrize("cause", ["lab-key", "check_login"])
+@pytest.mark.parametrize("cause", ["cluster-key", "check_login"])
 def test_a_run_without_a_login_says_so(checkout, cause):
     checkout.list_host().write("/etc/ssh/sshrc", "Welcome\n")
-    (checkout.home / "lab-key").unlink() if cause == "lab-key" else checkout.add_setting("check_login: false")
+    (checkout.home / "cluster-key").unlink() if cause == "cluster-key" else checkout.add_setting("check_login: false")
     code, _, output = checkout.play()
     [verdict] = re.findall(r"No login was tried.*", output)
     assert (code, cause in verdict, PREPARED in output) == (0, True, False), output
@@ -245,22 +237,30 @@ def test_a_port_that_only_the_administrators_ssh_knows_fails_the_login(checkout)
 
 
 @pytest.mark.long
-@pytest.mark.parametrize(("missing", "naming"), [("key", "lab-key.pub"), ("version", "preparation.yaml")])
-def test_a_missing_key_or_version_is_named_and_stops_everything(checkout, missing, naming):
+def test_a_lent_server_gets_a_new_key_and_its_login_is_tried(checkout):
+    server = checkout.list_host()
+    assert checkout.play()[0] == 0
+    server.lend()
+    new = KEY.replace("made", "newlyMade")
+    (checkout.home / "cluster-key.pub").write_text(new)
+    (checkout.home / "cluster-key").write_text("ssh-ed25519 other")
+    assert checkout.play()[:2] == (1, {"lab-1": ["changed", "failed"]})
+    (checkout.home / "cluster-key").write_text(new)
+    code, _, output = checkout.play()
+    assert (code, "can log in" in output, PREPARED in output) == (0, True, False), output
+
+
+@pytest.mark.long
+def test_the_playbook_by_itself_names_the_command(checkout):
     checkout.list_host()
-    write_file(checkout.home / "bin/kubectl", "#!/bin/sh\nexit 1\n")
-    if missing == "key":
-        for name in ("lab-key", "lab-key.pub"):
-            (checkout.home / name).unlink()
-    code, hosts, output = checkout.play()
-    *_, last_failure = re.findall(r"^fatal: .*", output, re.MULTILINE)
-    assert (code, hosts, naming in last_failure) == (2, {}, True), output
+    code, hosts, output = checkout.play(command=f"ansible-playbook {REPOSITORY}/servers/prepare.yaml")
+    assert (code != 0, hosts, "Run fivespot prepare" in output) == (True, {}, True), output
 
 
 def test_limit_is_refused_and_does_not_pass_for_a_run(checkout):
     checkout.list_host()
-    code, _, output = checkout.play("--limit lab-1 -e command=undo")
-    assert (code != 0, "only=NAME" in output) == (True, True), output
+    code, _, output = checkout.play("--undo -- --limit lab-1")
+    assert (code != 0, "--only NAME" in output) == (True, True), output
 
 
 @pytest.mark.long
@@ -271,7 +271,7 @@ def test_ansibles_check_mode_changes_nothing(checkout):
     assert (code, "kubeadm=1.34" in output, server.state()) == (0, True, before), output
     checkout.play()
     prepared = server.state()
-    code, _, output = checkout.play("--check -e command=undo")
+    code, _, output = checkout.play("--undo -- --check")
     assert (code, "To do: remove the user lending" in output) == (0, True), output
     assert server.state() == prepared != before
 
@@ -279,11 +279,9 @@ def test_ansibles_check_mode_changes_nothing(checkout):
 @pytest.mark.long
 def test_the_settings_reach_the_server(checkout):
     server = checkout.list_host(labels={"workstation-login": "ana"})
-    (checkout.home / "lab.yaml").rename(checkout.home / "racks.yaml")
     (checkout.home / "preparation.yaml").write_text("")
     for line in (
         f"repository: {server.repository}",
-        "hosts_from: racks.yaml",
         "networks: 10.0.0.0/8",
         "tunnel_port: 4789",
         "kubernetes: v1.35",
@@ -302,9 +300,9 @@ def test_the_settings_reach_the_server(checkout):
     ("setting", "options", "naming"),
     [
         ("network: 10.0.0.0/8", "", "setting network."),
-        ("", "-e only=lab-9", "has: lab-1"),
-        ("", "-e comand=check", "no option comand"),
-        ("", "-e command=chek", "check, apply or undo"),
+        ("", "--only lab-9", "has: lab-1"),
+        ("", "-- -e only=lab-2", "no option only"),
+        ("", "-- -e command=check", "no option command"),
     ],
 )
 def test_a_misspelt_name_stops_everything(checkout, setting, options, naming):
@@ -324,5 +322,4 @@ def test_a_file_that_cannot_be_read_is_named_and_stops_everything(checkout, name
     file = checkout.home / name
     file.write_text(file.read_text() + addition, encoding)
     code, _, output = checkout.play()
-    *_, last_failure = re.findall(r"^fatal: .*", output, re.MULTILINE)
-    assert (code, name in last_failure, server.state()) == (2, True, before), output
+    assert (code, name in output, server.state()) == (2, True, before), output

@@ -21,7 +21,7 @@ from fivespot.runtime.resources import SECRETS
 from .key_files import make_folder_of
 from .ssh_keys import SshKey, make_key, private_half, read_key, store_key
 
-KEY_FILE: Final = Path("lab-key")
+_OLD_FILE: Final = Path("lab-key")
 """Where releases up to 0.12 have made the key. Servers that they have prepared accept no other."""
 _BY_HAND: Final = "name the cluster's key with --key, or first make one: ssh-keygen -t ed25519 -N '' -f ~/.ssh/new-key"
 _ENTRY: Final = "value"
@@ -89,12 +89,12 @@ def known_keys(secrets: Collection[Key], stored: Stored, files: Mapping[Key, Pat
             keys[secret] = kept
             if own is not None and own.public != kept.public:
                 warn(f"Secret {secret.name} has another key than {own.file}, and counts; --key uses a file instead")
-        elif (key := own or read_key(KEY_FILE)) is not None:
+        elif (key := own or read_key(_OLD_FILE)) is not None:
             keys[secret] = key
             if stored.problem:
                 warn(f"{key.file} is not compared with the key in the cluster: {stored.problem}")
-    if KEY_FILE.exists():
-        _warn_of_working_folder([secret.name for secret, key in keys.items() if key.file == KEY_FILE])
+    if _OLD_FILE.exists():
+        _warn_of_working_folder([secret.name for secret, key in keys.items() if key.file == _OLD_FILE])
     return keys
 
 
@@ -152,7 +152,7 @@ def _warn_of_working_folder(used_for: Collection[str]) -> None:
     else:
         step = "this run does not use the file, so move it to ~/.ssh"
     warn(
-        f"{KEY_FILE} may give root on the servers, and Git can take it from this folder; {step}; "
+        f"{_OLD_FILE} may give root on the servers, and Git can take it from this folder; {step}; "
         "if it has been committed, replace the key as 'fivespot prepare --help' shows"
     )
 

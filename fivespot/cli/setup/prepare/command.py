@@ -16,20 +16,20 @@ from fivespot._extras import require_unix
 from fivespot.api import names
 from fivespot.cli.shared.cluster.flags import ClusterFlags
 from fivespot.cli.shared.cluster.session import Session
-from fivespot.cli.shared.console import echo_json, warn
+from fivespot.cli.shared.console import warn
 from fivespot.cli.shared.documents import read_objects
 from fivespot.cli.shared.set_members import members_of
 from fivespot.lending.status import text_at
 from fivespot.runtime import ConfigError, FivespotError, Key
 
-from .cluster_keys import KEY_FILE, Stored, former_key, known_keys, named_key, new_keys, read_stored, secret_manifest
+from .cluster_keys import Stored, former_key, known_keys, named_key, new_keys, read_stored, secret_manifest
 from .hosts import Host, choose, listed_hosts, usual_port
 from .key_files import key_files
 from .plan import plan
 from .playbook import find_ansible, run_playbook
 from .settings import FILE as SETTINGS_FILE
 from .settings import Settings, read_settings
-from .ssh_keys import SshKey, read_key
+from .ssh_keys import SshKey
 
 
 def prepare(
@@ -44,7 +44,6 @@ def prepare(
     print_secret: bool,
     key: str | None,
     remove_key: str | None,
-    print_plan: bool,
     cluster: ClusterFlags,
 ) -> None:
     """Check all input, and then run the playbook or print what was asked for."""
@@ -55,21 +54,18 @@ def prepare(
         raise ConfigError(f"{ansible_options[0]} is one argument too many; name one file, and hosts with --only")
     settings, named = read_settings(beside=Path(file)), named_key(Path(key)) if key else None
     hosts = _read_hosts(file, only, settings, undo=undo)
-    if print_plan:
-        _print_plan(hosts, settings, undo=undo)
-        return
     if print_secret:
         _print_secrets(file, hosts, named, cluster)
         return
 
     ansible = find_ansible()
     asks = sys.stdin.isatty() if ask_become_pass is None else ask_become_pass
-    flags = {"--check": check, "--extra-vars=command=undo": undo, "--ask-become-pass": asks, f"--user={user}": user}
+    flags = {"--check": check, "--ask-become-pass": asks, f"--user={user}": user}
     options = [*(flag for flag, wanted in flags.items() if wanted), *ansible_options]
     with TemporaryDirectory() as folder:
         scratch = Path(folder)
         if undo:
-            succeeded = run_playbook(ansible, plan(hosts, settings, {}), options, scratch)
+            succeeded = run_playbook(ansible, plan(hosts, settings, {}, undo=True), options, scratch)
         else:
             version = settings.kubernetes or _read_version(cluster)
             secrets = _secrets_of([host for host in hosts if not host.refusal])
@@ -91,8 +87,9 @@ def _refuse_together(flag: str, given: bool, **others: object) -> None:
 
 
 def _read_hosts(file: str, only: Sequence[str], settings: Settings, *, undo: bool) -> list[Host]:
-    sets = [body for body in read_objects([file], warn) if body["kind"] == names.SET_KIND]
-    everyone = listed_hosts(members_of(sets))
+    objects = read_objects([file], warn)
+    sets, machines = ([body for body in objects if body["kind"] == kind] for kind in (names.SET_KIND, names.KIND))
+    everyone = listed_hosts([*members_of(objects), *machines])
     hosts = choose(everyone, only, file, undo=undo, port=usual_port(sets))
     if unknown := sorted(set(settings.keep_suspend) - {host.name for host in everyone}):
         warn(f"{SETTINGS_FILE}: keep_suspend has {', '.join(unknown)}, but no host of {file} has such a name")
@@ -116,15 +113,6 @@ def _choose_keys(
     known = known_keys(secrets, stored, files)
     made = new_keys([each for each in secrets if each not in known], stored, files, trial_folder=trial_folder)
     return known | made, bool(made)
-
-
-def _print_plan(hosts: Sequence[Host], settings: Settings, *, undo: bool) -> None:
-    """The playbook by itself makes no key, and reads no Secret."""
-    key = None if undo else read_key(KEY_FILE)
-    if key is None and not undo:
-        raise ConfigError(f"there is no {KEY_FILE}.pub; run 'fivespot prepare' in place of the playbook")
-    keys = dict.fromkeys(_secrets_of(hosts), key) if key else {}
-    echo_json(plan(hosts, settings, keys, version=settings.kubernetes))
 
 
 def _print_secrets(file: str, hosts: Sequence[Host], named: SshKey | None, cluster: ClusterFlags) -> None:

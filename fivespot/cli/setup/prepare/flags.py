@@ -23,7 +23,6 @@ class _Options(TypedDict):
     print_secret: bool
     key: str | None
     remove_key: str | None
-    print_plan: bool
     cluster: ClusterFlags
 
 
@@ -61,15 +60,16 @@ class _Options(TypedDict):
     metavar="FILE",
     help="A former key of the cluster, public or private, which the servers are no longer to accept.",
 )
-# The playbook asks for this when it runs by itself.
-@click.option("--print-plan", is_flag=True, hidden=True)
 @cluster_options
 def prepare(**options: Unpack[_Options]) -> None:
-    """Prepare the servers of the ScheduledMachineSets in FILE for a kubeadm cluster, or undo that.
+    """Prepare the servers in FILE for a kubeadm cluster, or undo that.
+
+    These are the hosts of its ScheduledMachineSets, and its ScheduledMachines. Each is named by its host name.
 
     It runs an Ansible playbook, which logs in to each server with your own SSH key and uses sudo. The server gets
     kubeadm, the kubelet, containerd and the user lending, and is not joined. A server whose owner could lose something
-    is refused, and one that is lent is skipped. A second run changes nothing, and completes one that broke off.
+    is refused. On one that is lent, only the keys change. A second run changes nothing, and completes one that broke
+    off.
 
     The cluster logs in with a key of its own. If the Secret that the hosts name does not exist, the command makes a key
     for it, as ~/.ssh/fivespot/SERVER/NAMESPACE_SECRET.key, where SERVER is the address of the API server. It changes
@@ -96,9 +96,8 @@ def prepare(**options: Unpack[_Options]) -> None:
     computer, or turn check_login off. List a host in keep_suspend before you prepare it. If a repository's key has
     expired, the keys of later versions are tried too.
 
-    A run keeps the other keys of the user lending, and limits such as from=. To replace the cluster's key, wait until
-    no server is lent, because the new key could not clean that server up. Write the file of the present key in place of
-    KEYFILE. Go on after the second line only if every host is prepared:
+    A run keeps the other keys of the user lending, and limits such as from=. These lines replace the cluster's key,
+    whose file you write in place of KEYFILE. Go on after the second and the fourth only if no host has failed:
 
     \b
     ssh-keygen -t ed25519 -N '' -f ~/.ssh/new-key

@@ -1,4 +1,4 @@
-"""Finds the servers that a run concerns, in the ScheduledMachines that the set controller would make. Pure."""
+"""Finds the servers that a run concerns, in the ScheduledMachines of a file and of its sets. Pure."""
 
 from __future__ import annotations
 
@@ -32,7 +32,7 @@ class Host:
     :param name: its host name, which is empty for a server that has left the list.
     :param port: None if the list has none.
     :param owner: the login of the person who sits at it.
-    :param secret: has the key with which the cluster logs in. Its namespace is empty if the set has none.
+    :param secret: has the key with which the cluster logs in. Its namespace is empty if the file has none.
     :param refusal: why the cluster could not use the server after a preparation, with the remedy.
     """
 
@@ -80,13 +80,18 @@ def choose(hosts: Sequence[Host], only: Sequence[str], file: str, *, undo: bool,
         raise ConfigError("--only names no host; leave it out to choose all")
     chosen = [host for word in words for host in _named(word, hosts, file, port, undo=undo)] if words else hosts
     if not chosen:
-        raise ConfigError(f"{file} has no ScheduledMachineSet with a host")
+        raise ConfigError(f"{file} has no ScheduledMachine, and no ScheduledMachineSet with a host")
     return list(_each_server_once(chosen, undo=undo))
 
 
+def _set_of(member: Mapping[str, Any]) -> str:
+    return text_at(member, "metadata", "labels", names.LABEL_SET)
+
+
 def _titles(member: Mapping[str, Any]) -> list[str]:
-    metadata = member["metadata"]
-    parts = (metadata["namespace"], metadata["labels"][names.LABEL_SET], metadata["name"])
+    if not (name := text_at(member, "metadata", "name")):
+        raise ConfigError(f"a {names.KIND} has no metadata.name; write the host name of its server there")
+    parts = (text_at(member, "metadata", "namespace"), _set_of(member), name)
     return ["/".join(filter(None, parts[start:])) for start in (2, 1, 0)]
 
 
@@ -101,17 +106,18 @@ def _host(member: Mapping[str, Any], title: str) -> Host:
         name=metadata["name"],
         host_id=text_at(member, "spec", "hostID"),
         owner=login_in_label(text_at(metadata, "labels", LOGIN_LABEL)),
-        secret=Key(metadata["namespace"], secret) if secret else None,
-        refusal=_refusal(text_at(infrastructure, "kind"), remote),
+        secret=Key(text_at(metadata, "namespace"), secret) if secret else None,
+        refusal=_refusal(text_at(infrastructure, "kind"), remote, in_set=bool(_set_of(member))),
     )
 
 
-def _refusal(kind: str, remote: Mapping[str, Any]) -> str:
-    where = "in infrastructureSpec.spec of the set's template, or under the host's infrastructure"
+def _refusal(kind: str, remote: Mapping[str, Any], *, in_set: bool) -> str:
+    own = "under the host's infrastructure" if in_set else "in its infrastructureSpec.spec"
+    where = f"in infrastructureSpec.spec of the set's template, or {own}" if in_set else own
     if kind != REMOTE_MACHINE:
         return f"Its infrastructureSpec is a {kind}, and only a {REMOTE_MACHINE} is prepared. Leave it out with --only."
     if not text_at(remote, "address"):
-        return "It has no address. Write it under the host's infrastructure."
+        return f"It has no address. Write it {own}."
     if not isinstance(remote.get("port", 0), int):
         return f"Its port is not a number. Write it without quotes {where}."
     if (user := remote.get("user", "root")) != _USER:

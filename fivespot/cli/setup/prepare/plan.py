@@ -14,14 +14,21 @@ from .ssh_keys import SshKey
 
 
 def plan(
-    hosts: Sequence[Host], settings: Settings, keys: Mapping[Key, SshKey], *, version: str = "", former_key: str = ""
+    hosts: Sequence[Host],
+    settings: Settings,
+    keys: Mapping[Key, SshKey],
+    *,
+    undo: bool = False,
+    version: str = "",
+    former_key: str = "",
 ) -> dict[str, Any]:
     """Return the document that ``servers/prepare.yaml`` reads.
 
     :param keys: by Secret; an undo needs none.
-    :param version: of Kubernetes. Without one, the playbook asks kubectl.
+    :param version: of Kubernetes. An undo needs none.
     """
     return {
+        "undo": undo,
         "kubernetes": version,
         "check_login": settings.check_login,
         "hosts": [_entry(host, settings, keys.get(host.secret) if host.secret else None, former_key) for host in hosts],

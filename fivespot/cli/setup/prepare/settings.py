@@ -43,7 +43,7 @@ _Networks = Annotated[list[_Network], BeforeValidator(_as_list)]
 
 
 class Settings(BaseModel):
-    """The help of the command explains each, apart from ``hosts_from``, which only the playbook reads."""
+    """The help of the command explains each."""
 
     model_config = ConfigDict(frozen=True)
 
@@ -56,7 +56,6 @@ class Settings(BaseModel):
     kubernetes: Annotated[str, BeforeValidator(_version)] = ""
     repository: str = ""
     repository_key: str = ""
-    hosts_from: str = ""
 
 
 def read_settings(*, beside: Path) -> Settings:

@@ -47,6 +47,17 @@ def machine_set(*hosts, **metadata):
     return {**body, "metadata": {"name": "lab", **metadata}, "spec": {**body["spec"], "hosts": list(hosts)}}
 
 
+def single_machine(name, number, **metadata):
+    spec = machine_set()["spec"]["template"]["spec"]
+    spec["infrastructureSpec"]["spec"]["address"] = f"192.0.2.{number}"
+    return {
+        "apiVersion": "5spot.finos.org/v1beta1",
+        "kind": "ScheduledMachine",
+        "metadata": {"name": name, **metadata},
+        "spec": spec,
+    }
+
+
 def write_sets(*sets):
     Path("lab.yaml").write_text(yaml.safe_dump_all(sets))
 
@@ -220,6 +231,35 @@ def test_a_host_that_the_cluster_could_not_use_is_refused_alone(rig, fields, nam
     hosts = planned(rig)
     assert (hosts["lab-1"]["refusal"], naming in hosts["lab-2"]["refusal"]) == ("", True)
     assert planned(rig, "--undo --only lab-2")["lab-2"]["refusal"] == ""
+
+
+@pytest.mark.parametrize("options", ["", "--undo"])
+def test_a_machine_outside_a_set_is_prepared_as_a_host_is(rig, options):
+    labels = {"workstation-login": "ana"}
+    write_sets(machine_set({**host("gpu-box", 49), "labels": labels, "hostID": "SN-1"}))
+    as_host = planned(rig, options)["gpu-box"]
+    single = single_machine("gpu-box", 49, labels=labels)
+    single["spec"]["hostID"] = "SN-1"
+    write_sets(single)
+    assert planned(rig, options) == {"gpu-box": as_host}
+    write_sets(machine_set(host("lab-1", 41)), single)
+    assert list(planned(rig, options)) == ["lab-1", "gpu-box"]
+    assert planned(rig, f"{options} --only gpu-box") == {"gpu-box": as_host}
+
+
+def test_the_secret_of_a_machine_outside_a_set_is_printed(rig):
+    write_sets(single_machine("gpu-box", 49, namespace="annex"))
+    [secret] = yaml.safe_load_all(rig.run("prepare lab.yaml --print-secret").stdout)
+    assert (secret["metadata"]["namespace"], secret["metadata"]["name"]) == ("annex", "lab-ssh")
+
+
+def test_a_machine_that_cannot_be_prepared_is_named(rig):
+    single = single_machine("gpu-box", 49)
+    single["spec"]["infrastructureSpec"]["spec"]["user"] = "root"
+    write_sets(machine_set(host("lab-1", 41)), single)
+    assert "user: lending" in planned(rig)["gpu-box"]["refusal"]
+    write_sets(single_machine("", 49))
+    assert "name" in rig.refusal("prepare lab.yaml --undo")
 
 
 def test_a_server_that_two_sets_list_alike_is_prepared_once(rig):
