@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import base64
 import contextlib
+import gzip
 import hashlib
 from collections.abc import Sequence
 from typing import Annotated, Any
@@ -60,9 +61,10 @@ class K0sWorkerConfig(BaseModel):
 
 def cloud_config(spec: K0sWorkerConfigSpec, *, node: str, kubeconfig: str, kubelet_config: str) -> str:
     """Return the bootstrap data of a worker that joins with the given kubeconfig."""
+    token = base64.b64encode(gzip.compress(kubeconfig.encode(), mtime=0)).decode()
     files = [
-        File(path=_JOIN_FILE, content=base64.b64encode(kubeconfig.encode()).decode(), permissions="0600"),
-        File(path="/etc/k0s/kubelet.yaml", content=kubelet_config),
+        File(path=_JOIN_FILE, content=token, permissions="0600"),
+        File(path="/run/cluster-api/worker-profile.yaml", content=kubelet_config),
         *spec.files,
     ]
     arguments = [f"--token-file={_JOIN_FILE}", *_worker_arguments(spec.args, node)]
