@@ -17,7 +17,7 @@ from support.control_plane_node import ControlPlaneNode
 from support.doc_pages import Walkthrough, read_page
 from support.guide import CONNECT, HELLO, LAB, LEND, changed
 from support.transcript import DOCS, shell, shell_environment
-from testhosts import HostCluster
+from testhosts import HostCluster, census
 from testhosts.cluster import SMALL_USER
 from testhosts.programs import IMAGE
 from testhosts.volume import ON_HOSTS
@@ -54,6 +54,7 @@ class Newcomer:
         self.lab = home / "lab.yaml"
         self.name = self.host.name
         self.further_values = {}
+        self.censuses = {}
         self._zone = zone_with_office_hours()
 
     def _keep_key(self):
@@ -103,6 +104,9 @@ class Newcomer:
         kubeconfig = yaml.safe_load(file.read_text())
         kubeconfig["clusters"][0]["cluster"]["server"] = "https://127.0.0.1:0"
         file.write_text(yaml.safe_dump(kubeconfig))
+
+    def take_censuses(self):
+        self.censuses = {host.name: census.take(host.run) for host in self.cluster.hosts}
 
     def create_namespace(self):
         self.follow("3.", CONNECT)
@@ -181,8 +185,14 @@ class Newcomer:
     def wait_until_closed(self):
         until(lambda: self.condition("Scheduled")["reason"] == "ScheduleInactive", what="the schedule has closed")
 
+    def scheduled_machine(self):
+        return self.api.get("5spot.finos.org/v1beta1", "ScheduledMachine", self.name, NAMESPACE)
+
+    def has_guard(self):
+        return self.scheduled_machine()["spec"].get("handback", {}).get("enforceOnHost", False)
+
     def status(self):
-        return self.api.get("5spot.finos.org/v1beta1", "ScheduledMachine", self.name, NAMESPACE)["status"]
+        return self.scheduled_machine()["status"]
 
     def condition(self, type_):
         return {each["type"]: each for each in self.status()["conditions"]}[type_]

@@ -1,6 +1,5 @@
 """An office with a LAN, a permanent node that serves a wiki behind a LoadBalancer address, and a desk that is lent."""
 
-import re
 from contextlib import contextmanager
 from functools import partial
 from ipaddress import ip_address, ip_network
@@ -9,9 +8,9 @@ import yaml
 
 from harness.wait import eventually
 from hosts.newcomer import NAMESPACE, newcomer
-from hosts.real_hosts import current_version, failed_job_pods
+from hosts.real_hosts import current_version, expect_as_before, failed_job_pods
 from support.guide import HELLO
-from testhosts import IMAGE
+from testhosts import IMAGE, census
 from testhosts.lan import ROUTER, Lan
 from testhosts.pod_network import FIXED_NETWORK, deploy_pod_network
 from testhosts.programs import host_programs
@@ -33,20 +32,10 @@ ip6tables -A INPUT -p tcp --dport 23 -j DROP
 nft 'table inet mine {{ chain input {{ type filter hook input priority 0; tcp dport 23 drop; }}; }}'
 mkdir -p /var/www
 echo mine >/var/www/index.html
-for port in {NODE_PORT} {HOST_PORT}; do busybox httpd -p $port -h /var/www; done
 """
+_OWNERS_SERVERS = f"for port in {NODE_PORT} {HOST_PORT}; do busybox httpd -p $port -h /var/www; done"
 _RULE_OF_THE_NIGHT = "INPUT -p tcp --dport 24 -j DROP"
-_SHOW_NETWORK = """
-for program in iptables-nft ip6tables-nft iptables-legacy ip6tables-legacy; do $program-save 2>/dev/null; done
-nft list tables
-nft list table inet mine
-ls /sys/class/net
-ip -4 -br address
-ip route
-grep -H . /proc/sys/net/ipv4/conf/all/route_localnet
-"""
-_WITHOUT_EFFECT = re.compile(r"[#*]|COMMIT|:[A-Z]+ ACCEPT|table ip6? (filter|nat|mangle)$|(?!.*CNI-DN-).*CNI-HOSTPORT-")
-"""Comments, iptables' tables as such, and the chains that the CNI plugin portmap shares among all its users."""
+_SHOW_ROUTE_LOCALNET = "cat /proc/sys/net/ipv4/conf/all/route_localnet"
 
 
 def _fetch(address, busybox="busybox"):
@@ -85,9 +74,13 @@ class Office:
 
     def set_up_desk(self, desk):
         self.desk = desk
-        desk.run(f"rm {FIXED_NETWORK}\n{_OWNERS_NETWORK}")
-        self._owners_network = self._network()
+        desk.run(f"rm {FIXED_NETWORK}\n{_OWNERS_NETWORK}\n{_OWNERS_SERVERS}")
         self.expect_owner_connected()
+        self._census, self._route_localnet = census.take(desk.run), desk.run(_SHOW_ROUTE_LOCALNET)
+
+    def switch_desk_on(self):
+        self.desk.power_on()
+        self.desk.run(_OWNERS_SERVERS)
 
     def night(self):
         """Lend the desk until a Job that has waited for it, and one that comes later, have reached the wiki."""
@@ -105,6 +98,11 @@ class Office:
         self.desk.run(f"iptables -C {_RULE_OF_THE_NIGHT} 2>/dev/null || iptables -A {_RULE_OF_THE_NIGHT}")
 
     def morning(self, *, has_deadline=True):
+        self.end_night(has_deadline=has_deadline)
+        self.expect_desk_as_before()
+
+    def end_night(self, *, has_deadline=True):
+        """For a desk that is not cleaned up, or not by today's script."""
         if has_deadline:
             self.user.skip_to_the_drain()
         else:
@@ -118,17 +116,12 @@ class Office:
         self.user.run(f"kubectl delete pods -A --force --field-selector=spec.nodeName={self.desk.name}")
         self.user.wait_until_closed()
 
-    def expect_network_as_before(self):
+    def expect_desk_as_before(self, kinds=tuple(census.Kind)):
         """The owner has all that they had, and the rule that they added at night."""
-
-        def as_before():
-            now = self._network()
-            assert now == self._owners_network, set(now) ^ set(self._owners_network)
-            return True
-
-        self.until(lambda: not self.desk.run("ip -o link | grep flannel || true"), what="the guard has cleared up")
+        self.until(lambda: not self.desk.run("ip -o link | grep flannel || true"), what="the network is cleared")
         self.desk.run(f"iptables -D {_RULE_OF_THE_NIGHT}")
-        self.until(as_before, what="the owner's network is as before")
+        expect_as_before(self.desk, self._census, guarded=self.user.has_guard(), kinds=kinds)
+        assert self.desk.run(_SHOW_ROUTE_LOCALNET) == self._route_localnet
         self.expect_owner_connected()
         assert self.colleague_fetches(HOST_PORT) == "mine"
 
@@ -143,10 +136,6 @@ class Office:
     def colleague_fetches(self, port):
         command = _fetch(f"{self.desk.address}:{port}", host_programs() / "bin/busybox")
         return self.lan.run(f"{command} || true").strip()
-
-    def _network(self):
-        without_counters = re.sub(r" \[\d+:\d+\]", "", self.desk.run(_SHOW_NETWORK))
-        return [line for line in without_counters.splitlines() if not _WITHOUT_EFFECT.match(line)]
 
     def _create_job(self, name):
         """The guide's Job, whose Pod is Running only when it has reached the wiki's Service."""

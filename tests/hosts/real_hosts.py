@@ -8,7 +8,7 @@ from controlplane import select
 from fivespot.api import names
 from harness.wait import eventually
 from support.log_folder import log_folder
-from testhosts import NAMESPACE
+from testhosts import NAMESPACE, census
 from testhosts.tenants import JOB, list_processes
 
 TAINT = {"key": "example.com/lent", "value": "nights", "effect": "NoSchedule"}
@@ -75,6 +75,23 @@ def assert_only_evicted(user, job, at_least=1, *, rehearsed=False):
         evicted = {name for name in evicted if not name.startswith(f"{user.name}-rehearsal-")}
     assert len(evicted) >= at_least
     assert all(name.startswith(f"{job}-") for name in evicted), evicted
+
+
+def expect_as_before(host, before, *, guarded, kinds=tuple(census.Kind)):
+    """The host is as in the census from before its join, and no Pod runs or is known to its containerd."""
+
+    def is_as_before():
+        left = [
+            each
+            for each in census.differences(before, census.take(host.run), guarded=guarded)
+            if each.item.kind in kinds
+        ]
+        assert not left, "\n".join(map(repr, left))
+        return True
+
+    until(is_as_before, timeout=20, poll=2, what=f"{host.name} is as before the join")
+    assert list_processes(host).of_cluster == []
+    assert host.run("ctr --namespace k8s.io containers list --quiet") == ""
 
 
 def wait_for_stubborn_pod(host):

@@ -77,7 +77,7 @@ def with_clean_up(lab, field):
 
 def morning_without_clean_up(lab):
     lab.desk.run("systemctl stop ssh")
-    lab.morning()
+    lab.end_night()
     lab.desk.run("test -e /etc/kubernetes/kubelet.conf; systemctl start ssh")
 
 
@@ -109,7 +109,6 @@ def test_each_night_is_like_the_first_and_each_reset_gives_the_owner_their_netwo
         lab.night()
         assert not colleague_reaches_second_network(lab)
         lab.morning()
-        lab.expect_network_as_before()
         assert not colleague_reaches_second_network(lab)
 
         label_the_host(lab.user)
@@ -121,7 +120,7 @@ def test_each_night_is_like_the_first_and_each_reset_gives_the_owner_their_netwo
         morning_without_clean_up(lab)
         expect_owner_cut_off(lab)
         lab.desk.run(lab.desk.run("fivespot-host status").partition("sudo ")[2])
-        lab.expect_network_as_before()
+        lab.expect_desk_as_before()
 
 
 @pytest.mark.contract("B19.12")
@@ -132,11 +131,11 @@ def test_a_desk_that_the_guard_of_0_6_0_has_left_dirty_works_at_its_next_join(tm
         for name, content in guard_files("0.6.0").items():
             lab.desk.run(f"printf %s {shlex.quote(content)} >/usr/local/lib/fivespot-host/{name}")
         lab.desk.run("systemctl restart fivespot-guard")
-        lab.morning()
+        lab.end_night()
         expect_owner_cut_off(lab)
 
         lab.night()
-        lab.morning()
+        lab.end_night()
         lab.expect_owner_connected()
 
 
@@ -173,10 +172,6 @@ def test_a_desk_without_guard_and_clean_up_runs_no_pod_by_day_and_jobs_the_next_
             lab.night()
             assert lab.desk.run(RUNNING_CONTAINERS)
             lab.morning()
-            assert lab.desk.run(RUNNING_CONTAINERS) == ""
-            lab.desk.run("test ! -e /etc/kubernetes/kubelet.conf")
-            lab.expect_owner_connected()
-        lab.desk.run("test ! -e /usr/local/bin/fivespot-host")
 
 
 def lend_with_kubeadm(user):
@@ -196,6 +191,6 @@ def test_the_clean_ups_of_the_recipes_without_a_guard_suffice(tmp_path, lend, mo
         lend(lab.user)
         for _night in (1, 2):
             lab.night()
-            lab.morning()
+            lab.end_night()
             lab.expect_owner_connected()
         lab.desk.run("test ! -e /usr/local/bin/fivespot-host")

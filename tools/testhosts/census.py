@@ -44,7 +44,10 @@ section end
 _RUNTIME = ("/var/lib/containerd", "/run/containerd", "/var/lib/k0s/containerd")
 _BOOTSTRAP_DATA = ("/run/cluster-api", "/run/kubeadm", "/run/fivespot-delivery", "/usr/local/bin/k0s")
 _NETWORK_PLUGIN = ("/etc/cni/net.d", "/opt/cni/bin", "/var/lib/cni")
-_SYSTEM_LOGS = ("/var/log/journal", "/run/log")
+_SYSTEM = ("/var/log/journal", "/run/log", "/run/xtables.lock", "/run/cgroups", "/run/boot_id")
+"""Its logs, the lock of iptables, and what stands in for the cgroups and the boot id on a test host."""
+_RUNNING_SERVICES = ("/run/*systemd/units/invocation:*",)
+"""systemd's links for the services that run at the moment, which come and go."""
 # These may also be gone, because each join replaces those of the lending before it.
 _RECORD = ("/var/lib/fivespot-host", "/run/fivespot-host")
 _GUARD = (
@@ -151,8 +154,8 @@ def differences(
         failed: the clean-up has failed, so its record stays.
         also: patterns of further paths that may be new or changed, such as the spec's own files.
     """
-    may_be_written = (*_RUNTIME, *_BOOTSTRAP_DATA, *_NETWORK_PLUGIN, *_SYSTEM_LOGS, *also)
-    may_differ = (*(_RECORD if guarded or failed else ()), *(_GUARD if guarded else ()))
+    may_be_written = (*_RUNTIME, *_BOOTSTRAP_DATA, *_NETWORK_PLUGIN, *_SYSTEM, *also)
+    may_differ = (*_RUNNING_SERVICES, *(_RECORD if guarded or failed else ()), *(_GUARD if guarded else ()))
 
     def is_allowed(change: Difference) -> bool:
         if change.item.kind != Kind.FILE:

@@ -14,6 +14,7 @@ from hosts.office import BALANCER, Office, office
 from proofs.proof import REPORTS, Budget, Result
 from testguest import Guest, prepare, unavailable
 from testhosts import IMAGE
+from testhosts.census import Kind
 
 from .evening import set_up
 from .lender import HOST, WAIT_TIMEOUT, use_kubelet_defaults
@@ -23,6 +24,8 @@ from .server import Server
 _LOGS = REPORTS / "docker"
 _NIGHTS = 2
 _PUBLISHED_PORT = 8000
+_NETWORK = (Kind.INTERFACE, Kind.ROUTE, Kind.FIREWALL)
+"""Docker and the services of a whole system keep writing files, so only these are compared."""
 _START_DOCKER = f"""
 # Docker makes FORWARD drop packets only if it has to turn forwarding on itself, as on most desks.
 sysctl net.ipv4.ip_forward=0
@@ -73,8 +76,8 @@ def _play_nights(lab: Office, server: Server) -> list[str]:
         # The emulated clock falls behind, and a certificate from the future would fail the join.
         server.run(f"date --set=@{time.time():.0f}")
         lab.night()
-        lab.morning()
-        lab.expect_network_as_before()
+        lab.end_night()
+        lab.expect_desk_as_before(_NETWORK)
         assert lab.colleague_fetches(_PUBLISHED_PORT) == "docker", "the port that Docker publishes is dead"
         fetched = server.run(f"docker exec mine busybox timeout 20 busybox wget -qO- http://{BALANCER}/")
         assert fetched == "wiki\n", "the owner's container does not reach the LoadBalancer address"

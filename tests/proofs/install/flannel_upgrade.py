@@ -52,7 +52,7 @@ def upgrade_on_flannel(cluster: HostCluster, scratch: Path, images: Path, previo
         user.apply_lab(_lab_for_roll_back(), doctor=False)
         yield f"Roll-back to {previous} in that night", _change_release(lab, previous)
         lab.night()
-        lab.morning()
+        lab.end_night()
         lab.expect_owner_connected()
         assert user.host.run("ls /etc/kubernetes/kubelet.conf 2>/dev/null || true") == ""
         yield "The night after that", f"Jobs in {lab.pod_ranges[-1]} reach a Service, and by day the owner does"
@@ -82,7 +82,7 @@ def _change_release(lab: Office, version: str) -> str:
     helm_upgrade(lab.user.cluster, SYSTEM_NAMESPACE, {"image": {"tag": version if is_rollback else ""}})
     pods = ready_pods(lab.user.cluster, version, agents=0)
     assert _identities(lab) == before
-    lab.morning()
+    lab.end_night()
     assert lab.user.condition("HostVacated")["status"] == "True"
     lab.expect_owner_connected()
     return f"{pods}; the Jobs run on, and the host confirms its hand-back"
