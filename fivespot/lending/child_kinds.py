@@ -10,7 +10,7 @@ from fivespot.api import names
 from fivespot.guard import why_no_script
 from fivespot.runtime.objects import GroupKind
 
-from .reset import clean_up_field, k0s_reset_commands, leaves_reset_to_us, mark_command, reset_command
+from .reset import clean_up_field, k0s_reset_commands, leaves_reset_to_us, mark_command, pool_command
 from .status import mapping_at, text_at, value_at
 
 Taints = Sequence[Mapping[str, str]]
@@ -171,7 +171,7 @@ def pool_reset(spec: Mapping[str, Any]) -> str:
     if bootstrap.get("kind") != KUBEADM_CONFIG:
         return "[COMMANDS THAT STOP THE AGENT AND END ITS CONTAINERS]"
     guarded = value_at(spec, "handback", "enforceOnHost") is True
-    return json.dumps([reset_command(mapping_at(bootstrap, "spec"), guarded=guarded)])
+    return json.dumps([pool_command(mapping_at(bootstrap, "spec"), guarded=guarded)])
 
 
 def describe_bare_entry(entry: str, field: str, commands: str) -> str:

@@ -15,6 +15,7 @@ import shlex
 from collections.abc import Iterable, Mapping
 from typing import Any, Final
 
+from fivespot.guard import INSTALLED_SCRIPT
 from fivespot.guard.spec_fields import k0s_flag_values
 
 from .status import text_at, value_at
@@ -77,15 +78,20 @@ def mark_command(cluster: str) -> str:
     return shlex.join(["sh", "-c", " || ".join([*_SIGNS_OF_A_NODE, mark])])
 
 
-def reset_command(kubeadm: Mapping[str, Any], *, guarded: bool) -> str:
+def pool_command(kubeadm: Mapping[str, Any], *, guarded: bool) -> str:
+    """Return the clean-up to suggest for a host of a pool. Only the guard brings the script there."""
+    if guarded:
+        return shlex.join(["sh", "-c", f"test ! -e {MARK} || sh {INSTALLED_SCRIPT} clean-up"])
+    return reset_command(kubeadm)
+
+
+def reset_command(kubeadm: Mapping[str, Any]) -> str:
     """Return the clean-up for a server that is joined with the spec of a KubeadmConfig."""
     socket = text_at(kubeadm, "joinConfiguration", "nodeRegistration", "criSocket")
     detecting = "kubeadm reset --force"
     if _is_worker(kubeadm):
         detecting += f" {SPARE_ETCD}"
     reset = f"{detecting} --cri-socket {shlex.quote(socket or _CONTAINERD)}"
-    if guarded:
-        return shlex.join(["sh", "-c", f"test ! -e {MARK} || {reset}"])
     if not socket:
         # kubeadm finds the runtime as it did for the join, but gives up if the owner has started a second one since.
         reset = f"{detecting} || {reset}"

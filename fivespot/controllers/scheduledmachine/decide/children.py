@@ -16,6 +16,7 @@ from fivespot.lending.child_kinds import (
     KUBEADM_CONFIG,
     REGISTER_TAINTS,
     REMOTE_MACHINE,
+    RESET_BY_K0SMOTRON,
     add_kata_file,
     add_node_labels,
     mark_join,
@@ -124,12 +125,20 @@ def _target(body: Mapping[str, Any], cluster_uid: str) -> Target:
 
 
 def _default_clean_up(body: Mapping[str, Any], target: Target) -> str:
-    """B2.12: return the command for a RemoteMachine without a list of its own; "" for any other infrastructure."""
+    """B2.12: return the command for a RemoteMachine without commands of its own; "" for any other infrastructure."""
     if _is_cleaned_by_script(body):
         return clean_up_command(target)
     if _is_kubeadm_by_k0smotron(body) and _leaves_clean_up_to_us(body):
-        return reset_command(_decoded(body["spec"]["bootstrapSpec"]["spec"]), guarded=False)
-    return ""
+        return reset_command(_decoded(body["spec"]["bootstrapSpec"]["spec"]))
+    # k0smotron drops an empty list whenever it converts or rewrites the object, and then runs its own reset of k0s.
+    return "true" if _has_empty_list_for_k0s(body) else ""
+
+
+def _has_empty_list_for_k0s(body: Mapping[str, Any]) -> bool:
+    remote = body["spec"]["infrastructureSpec"]
+    if remote["kind"] != REMOTE_MACHINE or body["spec"]["bootstrapSpec"]["kind"] not in RESET_BY_K0SMOTRON:
+        return False
+    return bool(_decoded(remote["spec"]).get(clean_up_field(remote["apiVersion"])) == [])
 
 
 def _leaves_clean_up_to_us(body: Mapping[str, Any]) -> bool:

@@ -9,6 +9,7 @@ import pytest
 from fivespot.api import names
 from fivespot.contract.guard import CLEAN_UP_COMMAND
 from fivespot.controllers.scheduledmachineset import SETS
+from fivespot.lending.kinds import SCHEDULED_MACHINES
 from fivespot.lending.reset import SPARE_ETCD
 from fivespot.runtime.resources import NAMESPACES, NODES
 from fivespot.testing.clusterapi import SIMULATED_REMOTE
@@ -120,6 +121,20 @@ def test_the_commands_of_a_pooled_host_are_those_of_the_pool(rig):
 
     rig.of(SIMULATED_REMOTE.pooled, "entry").edit(machine={"customCleanUpCommands": []})
     assert check(rig) == []
+
+    # Only the guard brings the script to a host of a pool.
+    entry = rig.of(SIMULATED_REMOTE.pooled, "entry")
+    entry.edit(machine={"customCleanUpCommands": None})
+    rig.of(SCHEDULED_MACHINES, "desk").edit(handback=GUARD)
+    [finding] = rig.json(f"doctor -n {rig.namespace} --check hosts")["checks"][0]["findings"]
+    suggested = json.loads(shlex.split(finding["command"])[-1])["spec"]["machine"]
+    assert "fivespot-host clean-up" in str(suggested)
+    assert "kubeadm" not in str(suggested)
+    entry.edit(machine=suggested)
+    assert check(rig) == []
+
+    rig.of(SCHEDULED_MACHINES, "desk").edit(handback={"enforceOnHost": False})
+    assert check(rig) == [("error", "NoCleanUp")]
 
 
 def test_a_host_with_the_address_or_the_name_of_a_permanent_node_is_an_error(rig):

@@ -9,7 +9,7 @@ from contextlib import asynccontextmanager
 
 import pytest
 
-from fivespot.lending.reset import clean_up_field, reset_command
+from fivespot.lending.reset import clean_up_field, pool_command
 from fivespot.runtime import Key
 from fivespot.testing.cluster import EmbeddedCluster
 from fivespot.testing.clusterapi import KindFamily
@@ -50,7 +50,7 @@ async def test_the_line_that_launchable_names_lets_the_pool_be_lent(guarded):
         assert (why.due, why.remedies[0].code) == ((), "CheckPool")
         for said in (rig.condition("Launchable")["message"], why.headline):
             commands = json.loads(re.search(rf"desk-2: .*?{field}: (\[.*?\"\])", said)[1])
-            assert commands == [reset_command({}, guarded=guarded)]
+            assert commands == [pool_command({}, guarded=guarded)]
         entry.edit(machine={field: commands})
         await asyncio.sleep(30)
         assert (rig.status["ready"], rig.state("Launchable")[0]) == (True, "True")

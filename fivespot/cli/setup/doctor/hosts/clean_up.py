@@ -13,8 +13,9 @@ from collections.abc import Mapping, Sequence
 from typing import Any, Final
 
 from fivespot.cli.shared.cluster.session import Session
+from fivespot.guard import INSTALLED_SCRIPT
 from fivespot.lending.child_kinds import CARELESS_RESET, KUBEADM_CONFIG, RESET_BY_K0SMOTRON, k0s_reset
-from fivespot.lending.reset import MARK, SPARE_ETCD, clean_up_field, erases_etcd, leaves_reset_to_us, reset_command
+from fivespot.lending.reset import MARK, SPARE_ETCD, clean_up_field, erases_etcd, leaves_reset_to_us, pool_command
 from fivespot.lending.status import items_at, mapping_at, text_at
 from fivespot.runtime import GroupKind, Key
 from fivespot.views.checks.findings import Cause, CheckResult
@@ -101,10 +102,13 @@ async def check_pools(session: Session, hosts: Sequence[Host], result: CheckResu
             if host is None:
                 continue
             edited = f"{resource.plural}/{entry.key.name}"
-            if _lacks_clean_up(host, mapping_at(spec, "machine"), field):
-                change = {"spec": {"machine": {field: [reset_command(host.bootstrap, guarded=host.guarded)]}}}
+            commands = items_at(spec, "machine", field)
+            # An entry's list cannot have the join bring the script, as the list of a RemoteMachine does.
+            lacks_script = not host.guarded and any(INSTALLED_SCRIPT in str(each) for each in commands)
+            if lacks_script or _lacks_clean_up(host, mapping_at(spec, "machine"), field):
+                change = {"spec": {"machine": {field: [pool_command(host.bootstrap, guarded=host.guarded)]}}}
                 _report_clean_up(host, edited, change, result)
-            _check_spares_etcd(host, items_at(spec, "machine", field), edited, result)
+            _check_spares_etcd(host, commands, edited, result)
 
 
 def _lacks_clean_up(host: Host, remote: Mapping[str, Any], field: str) -> bool:

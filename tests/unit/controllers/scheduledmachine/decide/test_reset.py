@@ -222,6 +222,12 @@ def test_other_joins_of_k0s_get_neither_the_script_nor_a_list(kind, spec):
     assert (has_script(bootstrap), remote) == (False, {})
 
 
+@pytest.mark.parametrize("kind", ["K0sWorkerConfig", "K0sControllerConfig"])
+@pytest.mark.parametrize(("version", "field"), [("v1beta1", "customCleanUpCommands"), ("v1beta2", "cleanUpCommands")])
+def test_an_empty_list_for_k0s_gets_a_command_so_that_k0smotron_cannot_drop_it(kind, version, field):
+    assert children({field: []}, kind=kind, version=version)[1] == {field: ["true"]}
+
+
 CALL = "sh /var/lib/fivespot-host/fivespot-host clean-up"
 
 
