@@ -52,7 +52,7 @@ change_keys_of_lent_server() {
 skip_lent_server() {
     if getent passwd lending >/dev/null; then
         change_keys_of_lent_server
-        echo "Skipped all but the keys: it is lent. Run this again when it is back."
+        echo "Skipped: it is lent, so only its keys are done. Run this again when it is back."
         [ "$command" = check ] || say_that_no_login_was_tried
     else
         echo "Skipped: it is lent. Run this again when it is back."
