@@ -38,6 +38,7 @@ WEBHOOK_HOST = "CAPI_WEBHOOK_HOST"
 
 _MODULE = "sigs.k8s.io/cluster-api"
 _API_MODULE = f"{_MODULE}/api"
+_CLIENT_MODULE = "k8s.io/client-go"
 _OPTIONS = "webhook.Options{\n"
 _ADDED = f'Host: os.Getenv("{WEBHOOK_HOST}"),\n'
 
@@ -155,6 +156,7 @@ def _build(version: str, component: Component, binary: Path, say: Say) -> None:
         main = _folder(source, component) / "main.go"
         main.write_text(add_webhook_host(main.read_text()))
         _replace_api(go, source, version)
+        _leave_out_informers(go, source, Path(scratch) / "client-go")
         fresh = Path(scratch) / f"{component.name}.new"
         package = f"./{main.parent.relative_to(source)}"
         flags = [*UNOPTIMIZED, "-trimpath", "-ldflags", linker_flags(version)]
@@ -167,6 +169,17 @@ def _replace_api(go: Path, source: Path, version: str) -> None:
     upstream = json.loads(run_go([str(go), "mod", "edit", "-json"], cwd=source))
     if any(item["Old"]["Path"] == _API_MODULE for item in upstream.get("Replace") or ()):
         run_go([str(go), "mod", "edit", f"-replace={_API_MODULE}={_API_MODULE}@v{version}"], cwd=source)
+
+
+def _leave_out_informers(go: Path, source: Path, copy: Path) -> None:
+    """Build with a client-go that lacks coordinated leader election, which no manager of Cluster API calls.
+
+    That one file imports the informers of all built-in kinds, which are a quarter of the compiler's output.
+    """
+    required = run_go([str(go), "list", "-m", "-f", "{{.Path}}@{{.Version}}", _CLIENT_MODULE], cwd=source).strip()
+    copy_module(Path(download(go, required)["Dir"]), copy)
+    (copy / "tools" / "leaderelection" / "leasecandidate.go").unlink(missing_ok=True)
+    run_go([str(go), "mod", "edit", f"-replace={_CLIENT_MODULE}={copy}"], cwd=source)
 
 
 def replaces_api(version: str) -> bool:
