@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import fcntl
 import gc
 import os
 import shutil
@@ -118,6 +119,16 @@ def pytest_patient_loop(item: pytest.Item) -> dict[str, type[PatientLoop]] | Non
 def pytest_runtest_setup(item: pytest.Item) -> None:
     """Stretch the limits of waits with the machine's load. On the real server, a limit may tell behaviours apart."""
     harness.wait.slowdown = overload if on_embedded(item.config) else lambda: 1.0
+
+
+@pytest.hookimpl(wrapper=True)
+def pytest_make_collect_report(collector: pytest.Collector) -> Iterator[None]:
+    """Let workers import a file in turn. The first compiles it, and the others then find its byte code."""
+    if not (_is_worker(collector.config) and isinstance(collector, pytest.Module)):
+        return (yield)
+    with collector.path.open("rb") as file:
+        fcntl.flock(file, fcntl.LOCK_EX)
+        return (yield)
 
 
 def pytest_collection_finish(session: pytest.Session) -> None:
