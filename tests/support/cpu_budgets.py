@@ -33,7 +33,7 @@ def budget_folder(file: str) -> str:
 
 
 class CpuMeter:
-    """Adds to each report the CPU time of this process and its descendants since the last one."""
+    """Adds to each test's last report the CPU time of this process and its descendants since the test before."""
 
     def __init__(self) -> None:
         self._last = 0.0
@@ -45,11 +45,13 @@ class CpuMeter:
     @pytest.hookimpl(wrapper=True)
     def pytest_runtest_makereport(self, item: pytest.Item):
         report = yield
+        if report.when != "teardown":
+            return report
         now = _spent()
         # A process that dies after its parent takes its time with it.
         report.cpu_seconds, report.in_ci, report.loop_seconds = max(now - self._last, 0.0), runs_in_ci(item), 0.0
         self._unsampled += report.cpu_seconds
-        if report.when == "teardown" and self._unsampled >= _SAMPLE_EVERY:
+        if self._unsampled >= _SAMPLE_EVERY:
             report.loop_seconds, self._unsampled = _reference_loop(), 0.0
         self._last = now + report.loop_seconds
         return report
@@ -64,7 +66,7 @@ class CpuTable:
         self._loops: list[float] = []
 
     def pytest_runtest_logreport(self, report: pytest.TestReport) -> None:
-        # The report of a worker that has crashed has no figures.
+        # Only a test's last report has figures, unless its worker has crashed.
         if hasattr(report, "cpu_seconds"):
             (self._in_ci if report.in_ci else self._beyond_ci)[report.fspath] += report.cpu_seconds
             self._loops += filter(None, [report.loop_seconds])
