@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 import signal
 import sys
 from collections.abc import Awaitable, Callable, Sequence
@@ -89,7 +90,17 @@ def rehearse(
     # The signal may have taken the terminal, or the other end of a pipe.
     with suppress(OSError):
         _print(outcomes, plan, zone, output)
+    _drop_unwritable_output()
     sys.exit(_EXIT_BY_SIGNAL + finished.stopped_by)
+
+
+def _drop_unwritable_output() -> None:
+    """Python would try again to write it on its way out, and then exit with 120."""
+    for stream in (sys.stdout, sys.stderr):
+        try:
+            stream.flush()
+        except OSError:
+            os.dup2(os.open(os.devnull, os.O_WRONLY), stream.fileno())
 
 
 def _print(outcomes: Sequence[Outcome], plan: Plan, zone: Zone, output: str) -> None:
