@@ -35,13 +35,13 @@ async def set_cluster(client, *, paused=False, ready="True"):
 
 
 @asynccontextmanager
-async def running_provider(cluster, failure=None, seconds=0):
-    """Yield the scripts that have begun. A reset takes so many seconds, and then raises the failure."""
+async def running_provider(cluster, failure=None, seconds=0, slow="reset"):
+    """Yield the scripts that have begun. One with the word ``slow`` takes so many seconds, and raises the failure."""
     scripts = []
 
     async def run_script(spec, key, script):
         scripts.append(script)
-        if "reset" in script:
+        if slow in script:
             await asyncio.sleep(seconds)
             if failure:
                 raise failure
@@ -116,8 +116,18 @@ async def test_a_clean_up_waits_while_the_cluster_is_paused_or_not_ready(fivespo
         assert await delete(client, joined)
         assert len(scripts) == 1
         await set_cluster(client)
-        assert not await delete(client)
+        assert bool(await delete(client)) == ("paused" in state), "only a change of the object ends a pause"
+        if "paused" in state:
+            await client.patch(provider.REMOTE_MACHINES, KEY, merge_patch({"metadata": {"labels": {"a": "b"}}}))
+            assert not await delete(client)
     assert RESET in scripts[-1]
+
+
+async def test_a_deletion_breaks_a_join_off(fivespot_cluster):
+    client = fivespot_cluster.client
+    async with running_provider(fivespot_cluster, seconds=86_400, slow="join") as scripts:
+        assert not await delete(client, await join(client))
+    assert [RESET in script for script in scripts] == [False, True, True]
 
 
 async def test_five_clean_ups_that_hang_stop_the_sixth(fivespot_cluster):
@@ -129,18 +139,29 @@ async def test_five_clean_ups_that_hang_stop_the_sixth(fivespot_cluster):
 
 def test_k0s_gets_one_argument_with_all_flags_of_the_kubelet():
     spec = k0s.K0sWorkerConfigSpec(args=['--kubelet-extra-args="--v=2 --max-pods=9"', "--kubelet-extra-args=--v=3"])
-    install, _start = yaml.safe_load(k0s.cloud_config(spec, node="a", kubeconfig="", kubelet_config=""))["runcmd"]
+    install, *_ = yaml.safe_load(k0s.cloud_config(spec, node="a", kubeconfig="", kubelet_config=""))["runcmd"]
     merged = [word for word in shlex.split(install) if word.startswith("--kubelet-extra-args")]
     assert merged == ["--kubelet-extra-args=--hostname-override=a --v=2 --max-pods=9 --v=3"]
 
 
 def test_bootstrap_data_writes_its_files_verbatim_and_stops_at_a_failure(tmp_path):
     content, file = "it's $HOME\n%s `x`\n", tmp_path / "a b" / "file"
-    files = [{"path": str(file), "permissions": "0640", "encoding": "base64", "content": content}]
+    files = [{"path": str(file), "permissions": "0750", "encoding": "base64", "content": content}]
     script = provider.script_of(yaml.safe_dump({"write_files": files, "runcmd": ["false && true", "echo too far"]}))
     done = subprocess.run(["sh", "-e"], input=script, text=True, capture_output=True, check=False)
-    assert (done.returncode, done.stdout) == (1, "")
-    assert (file.read_text(), file.stat().st_mode & 0o777) == (content, 0o640)
+    assert (done.returncode, done.stdout.strip()) == (1, "")
+    assert (file.read_text(), file.stat().st_mode & 0o777) == (content, 0o750)
+    assert file.parent.stat().st_mode & 0o777 == 0o750
+
+
+def test_no_further_command_of_a_join_begins_after_the_provider_has_hung_up(tmp_path):
+    commands = ["echo begun; until test -e hung-up; do sleep 0.01; done; touch first", "touch second"]
+    script = provider.script_of(yaml.safe_dump({"runcmd": commands}))
+    with subprocess.Popen(["sh", "-ec", script], cwd=tmp_path, stdout=subprocess.PIPE, text=True) as shell:
+        next(line for line in shell.stdout if "begun" in line)
+        shell.stdout.close()
+        (tmp_path / "hung-up").touch()
+    assert sorted(file.name for file in tmp_path.iterdir()) == ["first", "hung-up"]
 
 
 def test_the_tunnel_refuses_an_address_that_no_host_has():

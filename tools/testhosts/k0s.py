@@ -10,6 +10,7 @@ import contextlib
 import gzip
 import hashlib
 from collections.abc import Sequence
+from pathlib import PurePosixPath
 from typing import Annotated, Any
 
 import yaml
@@ -28,6 +29,8 @@ from fivespot.runtime import (
 from fivespot.runtime.crd import preserve_unknown_fields
 
 WORKER_CONFIGS = Resource("bootstrap.cluster.x-k8s.io", "v1beta2", "k0sworkerconfigs", "K0sWorkerConfig")
+SENTINEL = "/run/cluster-api/bootstrap-success.complete"
+"""The last command of bootstrap data makes this file."""
 
 _SECRETS = Resource("", "v1", "secrets", "Secret")
 _CONFIG_MAPS = Resource("", "v1", "configmaps", "ConfigMap")
@@ -73,6 +76,7 @@ def cloud_config(spec: K0sWorkerConfigSpec, *, node: str, kubeconfig: str, kubel
         f"/usr/local/bin/k0s install worker {' '.join(arguments)}",
         "systemctl start k0sworker",
         *spec.post_k0s_commands,
+        f"mkdir -p {PurePosixPath(SENTINEL).parent} && touch {SENTINEL}",
     ]
     return yaml.safe_dump({"write_files": [file.model_dump() for file in files], "runcmd": commands})
 

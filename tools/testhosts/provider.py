@@ -5,14 +5,19 @@ It has the kinds and the habits of k0smotron, so that the manual's manifests run
 - It adds its finalizer at once. Without an owning Machine, bootstrap data or ``sshKeyRef`` it does nothing, not even
   during deletion, so the finalizer stays.
 - It does nothing while the Cluster is paused, or its infrastructure is not ready.
+- It watches only its own objects. It looks for what it lacks after ever longer delays, and misses the end of a pause.
 - It has five workers and no time limit, so five hosts that hang stop all others.
-- It writes a file's content as it is, whatever its ``encoding`` says.
+- It writes a file's content as it is, whatever its ``encoding`` says. A new folder gets the permissions of the file.
+- A join has failed unless it leaves Cluster API's sentinel file.
+- It hangs up on a join within five seconds of the deletion, as k0smotron does from 2.3.1 on. The command that runs
+  goes on beside the clean-up, and the next one does not begin.
 - Of a failed command it reports the exit status, logs standard output, and discards standard error.
 - It cleans up a host that is not of k0s only if it is told how. An empty list turns the clean-up of k0s off too.
-- A clean-up that fails is only logged. One that has reached its host runs again after the finalizer is gone.
+- A clean-up that fails is only logged.
 - It gives the Node its provider ID after the join; see ``provider_id.py``.
 
-It differs in logging in as root.
+It differs in logging in as root. It also repeats each clean-up that has reached its host, which k0smotron does only if
+its cache lags behind. ``./dev prove k0smotron`` runs the real one.
 """
 
 from __future__ import annotations
@@ -24,7 +29,8 @@ import logging
 import math
 import shlex
 import tempfile
-from collections.abc import Awaitable, Callable, Iterable, Mapping, Sequence
+from collections.abc import Awaitable, Callable, Mapping, Sequence
+from datetime import UTC, datetime
 from functools import partial
 from pathlib import Path, PurePosixPath
 from typing import Annotated, Any, Literal
@@ -35,7 +41,6 @@ from pydantic.alias_generators import to_camel
 
 from fivespot.runtime import (
     DONE,
-    Change,
     Controller,
     Key,
     Manager,
@@ -62,10 +67,16 @@ FINALIZER = f"{REMOTE_MACHINES.qualified}/clean-up"
 _CLUSTERS = Resource(MACHINES.group, MACHINES.version, "clusters", "Cluster")
 _SECRETS = Resource("", "v1", "secrets", "Secret")
 _PROVISIONED = {"initialization": {"provisioned": True}}
+_BOOTSTRAP = "BootstrapExecSucceeded"
+_NOT_PROVISIONED = "failed to provision RemoteMachine"
 _SSH_FAILED = 255
 _KEY_REFUSED = "ssh: handshake failed: ssh: unable to authenticate, attempted methods [none publickey]"
 """The words of Go's SSH library, which k0smotron reports. OpenSSH has others."""
 _WORKERS = 5
+_FIRST_DELAY, _LONGEST_DELAY = 0.005, 1000.0
+_DELETION_POLL_SECONDS = 5
+_NO_SENTINEL = 254
+"""The exit status by which the script of a join says so."""
 _K0S_CLEAN_UP = ("systemctl stop k0sworker", "k0s reset")
 _log = logging.getLogger("remotemachine")
 
@@ -144,14 +155,17 @@ def script_of(cloud_config: str) -> str:
     for file in config.get("write_files", ()):
         path = PurePosixPath(file["path"])
         folder, name, content = map(shlex.quote, (str(path.parent), str(path), file["content"]))
+        mode = file.get("permissions", 644)
         lines += [
-            f"mkdir -p {folder}",
+            f"test -e {folder} || install -d -m {mode} {folder}",
+            f"test -e {name} || install -m {mode} /dev/null {name}",
             f"printf %s {content} >{name}",
-            f"chmod {file.get('permissions', 644)} {name}",
         ]
-    # A shell of its own for each: `sh -e` passes over a failure on the left of `&&`.
-    lines += [f"sh -c {shlex.quote(command)} </dev/null" for command in config.get("runcmd", ())]
-    return "\n".join(lines)
+    for command in config.get("runcmd", ()):
+        # `echo` fails once the provider has hung up.
+        # Each command has a shell of its own, because `sh -e` passes over a failure on the left of `&&`.
+        lines += ["echo", f"sh -c {shlex.quote(command)} </dev/null"]
+    return "\n".join([*lines, f"test -e {k0s.SENTINEL} || exit {_NO_SENTINEL}"])
 
 
 async def over_ssh(programs: Path, spec: RemoteMachineSpec, key: str, script: str) -> str:
@@ -173,6 +187,8 @@ async def over_ssh(programs: Path, spec: RemoteMachineSpec, key: str, script: st
     if process.returncode == _SSH_FAILED:
         said = _KEY_REFUSED if b"Permission denied (publickey" in errors else errors.decode(errors="replace")[-200:]
         raise Unreachable(f"failed to connect to host: {said}")
+    if process.returncode == _NO_SENTINEL:
+        raise ScriptFailed("bootstrap sentinel file not found")
     if process.returncode:
         _log.warning("a command failed, with this output: %s", output.decode(errors="replace")[-2000:])
         raise ScriptFailed(f"failed to run command: Process exited with status {process.returncode}")
@@ -187,23 +203,25 @@ class RemoteMachineReconciler:
         self.objects = context.cache.informer(REMOTE_MACHINES)
         self.machines = context.cache.informer(MACHINES)
         self.clusters = context.cache.informer(_CLUSTERS)
-        self._open_clusters: set[Key] = set()
+        self._delays: dict[Key, float] = {}
         self._second_clean_ups: dict[Key, Callable[[], Awaitable[bool]]] = {}
 
     async def reconcile(self, key: Key) -> Result:
-        # k0smotron's cache often still has the finalizer in the run that its removal causes.
+        # k0smotron's cache can still have the finalizer in the next run.
         if second_clean_up := self._second_clean_ups.pop(key, None):
             await second_clean_up()
-        obj = self.objects.get(key)
+        obj, delay = self.objects.get(key), self._delays.pop(key, _FIRST_DELAY)
         if obj is None:
             return DONE
         obj = await ensure_finalizer(self._client, REMOTE_MACHINES, obj, FINALIZER)
         machine = self._machine_of(obj)
-        if machine is None or not _is_open(self._cluster_of(machine)):
+        cluster = self._cluster_of(machine) if machine else {}
+        if cluster.get("spec", {}).get("paused"):
             return DONE
-        found, bootstrap = obj.read(RemoteMachine), machine.decode()["spec"]["bootstrap"]
-        if "dataSecretName" not in bootstrap or found.spec.ssh_key_ref is None:
-            return DONE
+        found, bootstrap = obj.read(RemoteMachine), machine.decode()["spec"]["bootstrap"] if machine else {}
+        if not _has_infrastructure(cluster) or "dataSecretName" not in bootstrap or found.spec.ssh_key_ref is None:
+            self._delays[key] = min(2 * delay, _LONGEST_DELAY)
+            return Result(requeue_after=delay)
         run_script = partial(self._run, found.spec, await self._value(Key(key.namespace, found.spec.ssh_key_ref.name)))
         if obj.head.deleting:
             clean_up = partial(_clean_up, run_script, _clean_up_commands(found.spec, bootstrap))
@@ -213,47 +231,63 @@ class RemoteMachineReconciler:
                 self._second_clean_ups[key] = clean_up
         elif found.spec.provider_id is None:
             await self._join(obj, run_script, await self._value(Key(key.namespace, bootstrap["dataSecretName"])))
-        elif found.status != _PROVISIONED:
-            await self._client.patch_status(REMOTE_MACHINES, obj, {**_PROVISIONED, "deprecated": None})
+        elif "initialization" not in (found.status or {}):
+            addresses = [{"type": "ExternalIP", "address": found.spec.address}]
+            status = {**_PROVISIONED, "addresses": addresses, "conditions": _conditions(found, has_joined=True)}
+            await self._client.patch_status(REMOTE_MACHINES, obj, {**status, "deprecated": None})
         return DONE
 
     async def _join(self, obj: Object, run_script: Callable[[str], Awaitable[str]], cloud_config: str) -> None:
+        join = asyncio.ensure_future(run_script(script_of(cloud_config)))
         try:
-            await run_script(script_of(cloud_config))
+            while not (await asyncio.wait([join], timeout=_DELETION_POLL_SECONDS))[0]:
+                if (current := self.objects.get(obj.key)) is None or current.head.deleting:
+                    return
+            await join
         except ScriptFailed as error:
-            failure = {"failureMessage": f"failed to provision RemoteMachine: {error}"}
-            await self._client.patch_status(REMOTE_MACHINES, obj, {"deprecated": {"v1beta1": failure}})
+            failure = {"failureReason": "ProvisionFailed", "failureMessage": f"{_NOT_PROVISIONED}: {error}"}
+            conditions = _conditions(obj.read(RemoteMachine), has_joined=False)
+            status = {"deprecated": {"v1beta1": failure}, "conditions": conditions}
+            await self._client.patch_status(REMOTE_MACHINES, obj, status)
             raise
+        finally:
+            join.cancel()
         spec = obj.read(RemoteMachine).spec
         # Without a resourceVersion: a conflict would run `kubeadm join` a second time.
         patch = merge_patch({"spec": {"providerID": f"remote-machine://{spec.address}:{spec.port}"}})
         await self._client.patch(REMOTE_MACHINES, obj.key, patch)
 
-    def objects_of_opened_cluster(self, change: Change) -> Iterable[Key]:
-        """Any other change of a Cluster would repeat the joins that have failed, without their back-off."""
-        was_open = change.key in self._open_clusters
-        if not _is_open(self.clusters.get(change.key)):
-            self._open_clusters.discard(change.key)
-            return []
-        self._open_clusters.add(change.key)
-        return [] if was_open else [obj.key for obj in self.objects.list() if obj.key.namespace == change.key.namespace]
-
     def _machine_of(self, obj: Object) -> Object | None:
         owner = next((owner for owner in obj.head.owners if owner.kind == MACHINES.kind), None)
         return self.machines.get(Key(obj.key.namespace, owner.name)) if owner else None
 
-    def _cluster_of(self, machine: Object) -> Object | None:
-        return self.clusters.get(Key(machine.key.namespace, machine.decode()["spec"]["clusterName"]))
+    def _cluster_of(self, machine: Object) -> dict[str, Any]:
+        cluster = self.clusters.get(Key(machine.key.namespace, machine.decode()["spec"]["clusterName"]))
+        return cluster.decode() if cluster else {}
 
     async def _value(self, secret: Key) -> str:
         return base64.b64decode((await self._client.get(_SECRETS, secret)).decode()["data"]["value"]).decode()
 
 
-def _is_open(cluster: Object | None) -> bool:
-    """Whether a Cluster exists, is not paused, and has its infrastructure."""
-    body = cluster.decode() if cluster else {}
-    ready = find_condition(body.get("status", {}).get("conditions"), "InfrastructureReady") or {}
-    return ready.get("status") == "True" and not body["spec"].get("paused")
+def _has_infrastructure(cluster: Mapping[str, Any]) -> bool:
+    ready = find_condition(cluster.get("status", {}).get("conditions"), "InfrastructureReady") or {}
+    return ready.get("status") == "True"
+
+
+def _conditions(found: RemoteMachine, *, has_joined: bool) -> list[dict[str, str]]:
+    """Return the conditions after an attempt to join. Cluster API copies ``Ready`` to the Machine."""
+    if has_joined:
+        facts = [("Ready", "InfoReported", ""), (_BOOTSTRAP, _BOOTSTRAP, "")]
+    else:
+        hint = "Check the bootstrap logs for more details"
+        facts = [("Ready", "IssuesReported", f"* {_BOOTSTRAP}: {hint}"), (_BOOTSTRAP, "InternalError", hint)]
+    status = str(has_joined)
+    before = find_condition((found.status or {}).get("conditions"), "Ready") or {}
+    since = before["lastTransitionTime"] if before.get("status") == status else f"{datetime.now(UTC):%FT%TZ}"
+    return [
+        {"type": type_, "status": status, "reason": reason, "message": message, "lastTransitionTime": since}
+        for type_, reason, message in facts
+    ]
 
 
 def _clean_up_commands(spec: RemoteMachineSpec, bootstrap: Mapping[str, Any]) -> Sequence[str]:
@@ -294,17 +328,11 @@ def _build_clusters(context: ManagerContext) -> Controller:
     return controller
 
 
-def _infrastructure_of(change: Change) -> Iterable[Key]:
-    return [Key(change.key.namespace, change.object.decode()["spec"]["infrastructureRef"]["name"])]
-
-
 def build(run_script: RunScript, context: ManagerContext) -> Controller:
     """Build the controller."""
     reconciler = RemoteMachineReconciler(context, run_script)
     controller = context.controller("remotemachine", reconciler, workers=_WORKERS, timeout=math.inf)
     controller.watches(reconciler.objects)
-    controller.watches(reconciler.machines, _infrastructure_of)
-    controller.watches(reconciler.clusters, reconciler.objects_of_opened_cluster)
     return controller
 
 

@@ -1,7 +1,8 @@
 """Gives each Node the provider ID of its Machine, by which Cluster API finds it.
 
-As k0smotron does, it takes the Node that has the Machine's name, either as its own or in a label. k0smotron also
-compares addresses, but never a loopback address, which is all that the RemoteMachine of a test host has.
+As k0smotron does, it takes the Node that has the Machine's name, either as its own or in a label, and sets that
+label. k0smotron also compares addresses, but never a loopback address, which is all that a test host's RemoteMachine
+has.
 """
 
 from __future__ import annotations
@@ -31,7 +32,9 @@ class ProviderIdReconciler:
         for machine in self.machines.list():
             provider_id = machine.decode()["spec"].get("providerID")
             if provider_id and machine.key.name in (key.name, node.head.labels.get(_MACHINE_NAME)):
-                await self._client.patch(NODES, key, merge_patch({"spec": {"providerID": provider_id}}))
+                label = {"labels": {_MACHINE_NAME: machine.key.name}}
+                change = {"metadata": label, "spec": {"providerID": provider_id}}
+                await self._client.patch(NODES, key, merge_patch(change))
                 break
         return DONE
 
