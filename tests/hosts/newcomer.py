@@ -202,9 +202,9 @@ class Newcomer:
 
 
 @contextmanager
-def newcomer(home, hosts=1):
+def newcomer(home, hosts=1, **options):
     """They have a checkout and their namespace, and have not connected the cluster yet."""
-    with HostCluster(hosts, connected=False) as cluster, managers(cluster):
+    with HostCluster(hosts, connected=False, **options) as cluster, managers(cluster):
         # For `doctor`, a Deployment without replicas serves nothing. Its Pod must not start beside the process.
         unscheduled = {"spec": {"replicas": 1, "template": {"spec": {"schedulerName": "none"}}}}
         cluster.plane.api.patch("apps/v1", "Deployment", FLEET_ACCOUNT, SYSTEM_NAMESPACE, unscheduled)

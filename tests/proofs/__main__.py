@@ -30,7 +30,7 @@ All proofs together take several hours on two idle cores. They need root, and th
 docs/develop/releasing.md lists. They compile Kubernetes {NEWEST_KUBERNETES}, unless FIVESPOT_KUBERNETES_VERSION or
 KUBEBUILDER_ASSETS chooses another release.
 
-Exit code: 0 everything passed, 1 there were failures, 2 wrong arguments or an unfit machine, 130 interrupted.
+Exit code: 0 nothing failed, 1 there were failures, 2 wrong arguments or an unfit machine, 130 interrupted.
 """
 _THIS_COMMAND = (sys.executable, "-m", "proofs")
 _NEW_SEEDS = range(1_000_000, 1_000_000_000)
@@ -95,6 +95,9 @@ def _prove(proof: Proof, budget: Budget) -> int:
     REPORTS.mkdir(parents=True, exist_ok=True)
     # An interrupted run must not leave an earlier result in its place.
     report.unlink(missing_ok=True)
+    if reason := proof.why_skipped():
+        sys.stdout.write(f"{proof.name}: skipped, because {reason}\n")
+        return 0
     say(f"{proof.name}: running with {' '.join(budget.options())}")
     try:
         if proof.needs_programs:
@@ -124,7 +127,11 @@ def _prove_each(proofs: Sequence[Proof], given: argparse.Namespace) -> int:
             raise
         if process.returncode:
             failed.append(proof.name)
-    sys.stdout.write(f"{len(proofs) - len(failed)} of {len(proofs)} proofs passed with --seed {given.seed}\n")
+    skipped = [proof.name for proof in proofs if proof.why_skipped()]
+    passed = len(proofs) - len(failed) - len(skipped)
+    sys.stdout.write(f"{passed} of {len(proofs)} proofs passed with --seed {given.seed}\n")
+    if skipped:
+        sys.stdout.write(f"skipped: {' '.join(skipped)}\n")
     if failed:
         sys.stdout.write(f"failed: {' '.join(failed)}; their reports are in {REPORTS}\n")
     return int(bool(failed))

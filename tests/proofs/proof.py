@@ -63,6 +63,7 @@ class Proof:
     :param seconds: the default time, for a proof that runs or may run only so long.
     :param cases: the default number of days, answers or freezes, however long they take.
     :param needs_programs: it uses what ``./dev build-controlplane`` builds.
+    :param why_skipped: says what the caller has not supplied, for a proof of a program that the project does not build.
     """
 
     name: str
@@ -71,6 +72,7 @@ class Proof:
     seconds: float = math.inf
     cases: int | None = None
     needs_programs: bool = True
+    why_skipped: Callable[[], str | None] = lambda: None
 
 
 def size_options(seconds: float, cases: int | None) -> list[str]:

@@ -14,6 +14,7 @@ from .guest.prepare import prepare
 from .guest.proof import guest
 from .hosts import hosts
 from .install import CONTAINERFILE, DEPLOYED, IMAGE, INSTALL, PACKAGE, UPGRADE
+from .k0smotron import K0SMOTRON
 from .load_balancer import load_balancer
 from .oldest import OLDEST
 from .owners.proof import owners
@@ -151,6 +152,7 @@ PROOFS = (
     ),
     Proof("tests", "Every test passes, including the cases and the repeats that CI leaves out.", all_tests),
     Proof("newest", "The guide works on hosts with containerd 2.", newest),
+    K0SMOTRON,
     DEPLOYED,
     Proof(
         "docker",

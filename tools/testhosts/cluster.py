@@ -29,7 +29,8 @@ from harness.wait import eventually
 from . import k0s, provider
 from .agent import SHARED, deploy_agent
 from .host import Distribution, Host
-from .network import LOOPBACK, Relay, tunnel
+from .k0smotron import K0smotron
+from .network import LOOPBACK, Relay, own_network, tunnel
 from .plane import JoinableControlPlane
 from .programs import KUBELET, prepare
 from .ssh import make_key
@@ -55,6 +56,7 @@ class HostCluster:
         connected: whether the Cluster exists; if not, Cluster API knows nothing of the cluster.
         small_role: connect it as the user of ``manifests/users/cluster-api.yaml``, not as an administrator.
         shared: further folders that the hosts can read; :meth:`on_host` says where.
+        k0smotron: runs in place of the stand-in. The caller's thread then reaches nothing but this cluster.
     """
 
     def __init__(
@@ -66,6 +68,7 @@ class HostCluster:
         connected: bool = True,
         small_role: bool = False,
         shared: Sequence[Path] = (),
+        k0smotron: K0smotron | None = None,
         say: Say = say_to_stderr,
     ) -> None:
         self._distributions = [Distribution.KUBEADM] * hosts if isinstance(hosts, int) else hosts
@@ -73,11 +76,12 @@ class HostCluster:
         self._installed = installed
         self._connected = connected
         self._small_role = small_role
+        self._k0smotron = k0smotron
         self._say = say
         self._shared = (*(SHARED if agent else ()), *shared)
         crds = [
             *(read_crds(MANIFESTS / "crds") if installed else ()),
-            *provider.definitions(),
+            *(() if k0smotron else provider.definitions()),
         ]
         self.plane = JoinableControlPlane(crds=crds, say=say)
         self.hosts: list[Host] = []
@@ -85,6 +89,8 @@ class HostCluster:
     def __enter__(self) -> Self:
         programs, plane = prepare(self._say), self.plane
         with contextlib.ExitStack() as stack:
+            if self._k0smotron:
+                stack.enter_context(own_network())
             self._say("starting Kubernetes, Cluster API and its kubeadm bootstrap provider")
             stack.enter_context(plane)
             key, port = make_key(programs, plane.folder / _KEY), int(urlsplit(plane.url).port or 0)
@@ -92,11 +98,10 @@ class HostCluster:
             self.admin_conf = plane.user_kubeconfig(plane.folder / "admin.conf", WORKLOAD, group="system:masters")
             """A kubeconfig with a client certificate, as `kubeadm init` writes one."""
             self._prepare_joins()
+            self._provider = self._k0smotron.start(plane) if self._k0smotron else self._start_stand_in(programs)
+            stack.callback(self._provider.kill)
             if self._connected:
                 self.connect()
-            self._provider = self._provider_process(programs)
-            self._provider.start()
-            stack.callback(self._provider.kill)
             if self._installed:
                 install(plane)
                 # The manager runs as a process; a host would try to pull the image of its Pods.
@@ -226,14 +231,16 @@ class HostCluster:
                 raise RuntimeError(done.stderr)
             self.plane.kubectl("apply", "--server-side", "-f", "-", stdin=done.stdout)
 
-    def _provider_process(self, programs: Path) -> Child:
+    def _start_stand_in(self, programs: Path) -> Child:
         plane = self.plane
         kubeconfig = plane.kubeconfig(plane.folder / "provider.kubeconfig", token=plane.credentials.tokens[PROVIDERS])
         start = f"from {provider.__name__} import main; main()"
-        return Child(
+        child = Child(
             "ssh-provider",
             [sys.executable, "-c", start, f"--kubeconfig={kubeconfig}", f"--programs={programs}"],
             log=plane.folder / "ssh-provider.log",
             watchdog=plane.watchdog,
             env={"PYTHONPATH": str(_HERE.parent), "TMPDIR": str(plane.folder)},
         )
+        child.start()
+        return child

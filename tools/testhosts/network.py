@@ -9,8 +9,9 @@ import contextlib
 import ctypes
 import os
 import socket
+import subprocess
 import threading
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Iterator, Mapping
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
@@ -35,6 +36,20 @@ def socket_in(namespace: Path) -> socket.socket:
     # A socket keeps the namespace of the thread that made it, and this thread ends right afterwards.
     with ThreadPoolExecutor(max_workers=1) as pool:
         return pool.submit(make).result()
+
+
+@contextlib.contextmanager
+def own_network() -> Iterator[None]:
+    """Give this thread, and the threads and processes that it starts, a network that has only a loopback."""
+    libc = ctypes.CDLL(None, use_errno=True)
+    with Path("/proc/thread-self/ns/net").open() as before:
+        if libc.unshare(_CLONE_NEWNET):
+            raise OSError(ctypes.get_errno(), os.strerror(ctypes.get_errno()))
+        try:
+            subprocess.run(["ip", "link", "set", "lo", "up"], check=True)
+            yield
+        finally:
+            libc.setns(before.fileno(), _CLONE_NEWNET)
 
 
 def connected(sock: socket.socket, port: int, address: str = LOOPBACK) -> socket.socket:

@@ -2,6 +2,7 @@
 
 import math
 import sys
+from dataclasses import replace
 
 import pytest
 import yaml
@@ -11,6 +12,7 @@ from controlplane.versions import NEWEST_KUBERNETES, kubernetes_version
 from proofs.bounds import benchmark
 from proofs.proof import REPOSITORY, Budget, Proof, Result
 from proofs.registry import PROOFS
+from testhosts import k0smotron
 
 NIGHTLY = REPOSITORY / ".github" / "workflows" / "nightly.yaml"
 ONE_PROOF = """
@@ -105,6 +107,16 @@ def test_a_proof_that_fails_stops_no_other_and_fails_the_run(processes, capsys):
     assert "failed: days;" in capsys.readouterr().out
 
 
+def test_a_skipped_proof_does_not_run_and_is_not_counted_as_passed(budgets, processes, monkeypatch, tmp_path, capsys):
+    absent = replace(command.PROOFS[0], name="absent", why_skipped=lambda: "no program was supplied")
+    monkeypatch.setattr(command, "PROOFS", (*command.PROOFS, absent))
+    (tmp_path / "absent.md").write_text("passed")
+    assert (command.main(["absent"]), budgets, (tmp_path / "absent.md").exists()) == (0, [], False)
+    assert "skipped, because no program was supplied" in capsys.readouterr().out
+    assert command.main(["absent", "timed", "--seed", "5"]) == 0
+    assert capsys.readouterr().out.splitlines() == ["1 of 2 proofs passed with --seed 5", "skipped: absent"]
+
+
 def test_without_names_every_proof_runs_on_one_seed(processes, monkeypatch):
     monkeypatch.setattr(command, "require_all_rigs", lambda: None)
     command.main([])
@@ -130,6 +142,8 @@ def test_a_benchmark_that_ends_with_an_error_fails_its_proof(monkeypatch):
 
 @pytest.mark.may_skip
 @pytest.mark.skipif(not NIGHTLY.parent.exists(), reason="the source distribution has no workflows")
-def test_the_nightly_workflow_runs_every_proof():
+def test_the_nightly_workflow_runs_every_proof_that_needs_nothing_supplied(monkeypatch):
+    for variable in (k0smotron.PROGRAM, k0smotron.MANIFESTS):
+        monkeypatch.delenv(variable, raising=False)
     matrix = yaml.safe_load(NIGHTLY.read_text())["jobs"]["prove"]["strategy"]["matrix"]
-    assert sorted(matrix["proof"]) == sorted(proof.name for proof in PROOFS)
+    assert sorted(matrix["proof"]) == sorted(proof.name for proof in PROOFS if not proof.why_skipped())
