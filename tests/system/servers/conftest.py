@@ -26,3 +26,16 @@ def new_server(template, tmp_path):
 @pytest.fixture
 def server(new_server):
     return new_server()
+
+
+@pytest.fixture(scope="session")
+def _prepared_root(template, tmp_path_factory):
+    original = Server(template, tmp_path_factory.mktemp("prepared") / "server")
+    original.succeed("apply")
+    return original.root
+
+
+@pytest.fixture
+def prepared(template, _prepared_root, tmp_path):
+    """A server after an `apply` with the guide's options. A copy takes a fraction of the time of another run."""
+    return Server(template, tmp_path / "prepared", copy_of=_prepared_root)

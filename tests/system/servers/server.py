@@ -145,12 +145,12 @@ class Run(NamedTuple):
 
 
 class Server:
-    def __init__(self, template: Path, root: Path) -> None:
+    def __init__(self, template: Path, root: Path, *, copy_of: Path | None = None) -> None:
         self.root = root
         self.script = SCRIPT
         self.repository = f"file:{template / 'kubernetes'}"
         self._controls = root.with_name(f"{root.name}.controls")
-        shutil.copytree(template / "root", root, symlinks=True)
+        shutil.copytree(copy_of or template / "root", root, symlinks=True)
         self._controls.mkdir()
         settings = _SETTINGS.replace("ROOT", str(root))
         (self._controls / "apt.conf").write_text(settings)

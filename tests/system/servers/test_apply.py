@@ -190,15 +190,14 @@ def test_a_site_may_keep_a_file_under_a_comment_of_its_own(server, line, accepte
 
 @pytest.mark.long(in_ci=[0])
 @pytest.mark.parametrize("guarded", [True, False])
-def test_a_lent_server_is_skipped_and_accepted_when_it_is_back(server, guarded):
-    server.succeed("apply")
-    server.lend(guarded=guarded)
-    lent = server.state()
-    assert server.run("apply", "--workstation=ana").code == 3
-    assert server.state() == lent
-    server.hand_back(reset=False)
-    server.succeed("apply", "--workstation=ana")
-    assert server.path("/etc/sudoers.d/take-back").exists()
+def test_a_lent_server_is_skipped_and_accepted_when_it_is_back(prepared, guarded):
+    prepared.lend(guarded=guarded)
+    lent = prepared.state()
+    assert prepared.run("apply", "--workstation=ana").code == 3
+    assert prepared.state() == lent
+    prepared.hand_back(reset=False)
+    prepared.succeed("apply", "--workstation=ana")
+    assert prepared.path("/etc/sudoers.d/take-back").exists()
 
 
 @pytest.mark.long

@@ -9,12 +9,6 @@ NEW = "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAINewForTests"
 BACKUP = r'command="echo \"a, b\" ssh-rsa from=x",no-pty ssh-rsa AAAAB3NzaBackup backup'
 
 
-@pytest.fixture
-def prepared(server):
-    server.succeed("apply")
-    return server
-
-
 def test_limits_comments_and_other_keys_stay_as_they_are(prepared):
     written = f'# Ask Ana\n{BACKUP}\n\n  no-agent-forwarding,from="192.0.2.0/24"\t{KEY} the cluster'
     prepared.write(KEYS, written)

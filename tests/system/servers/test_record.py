@@ -136,8 +136,7 @@ def test_images_stay_if_the_record_cannot_tell_them_from_the_owners(server, by_h
 
 @pytest.mark.long(in_ci=[0])
 @pytest.mark.parametrize("line", ["version 5", "kernel-argument quiet"])
-def test_a_record_of_a_later_release_is_refused(server, line):
-    server.succeed("apply")
-    server.write(f"{RECORD}/changes", f"{line}\n{server.read(f'{RECORD}/changes')}")
+def test_a_record_of_a_later_release_is_refused(prepared, line):
+    prepared.write(f"{RECORD}/changes", f"{line}\n{prepared.read(f'{RECORD}/changes')}")
     for command in ("apply", "undo"):
-        server.refuses(command, naming=line)
+        prepared.refuses(command, naming=line)

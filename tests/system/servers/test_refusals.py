@@ -139,12 +139,11 @@ def test_a_prepared_server_is_not_downgraded_and_keeps_the_owners_edits(server):
     server.refuses("apply", "--kubernetes=1.35", naming="root")
 
 
-def test_a_prepared_server_that_has_joined_another_cluster(server):
-    server.succeed("apply")
-    server.write("/etc/kubernetes/kubelet.conf")
-    server.write("/run/active/kubelet")
+def test_a_prepared_server_that_has_joined_another_cluster(prepared):
+    prepared.write("/etc/kubernetes/kubelet.conf")
+    prepared.write("/run/active/kubelet")
     for command in ("apply", "undo"):
-        server.refuses(command, naming="kubelet.conf")
+        prepared.refuses(command, naming="kubelet.conf")
 
 
 def test_a_former_node_is_accepted_once_the_files_that_the_refusal_names_are_moved(server):
@@ -159,25 +158,24 @@ def test_a_former_node_is_accepted_once_the_files_that_the_refusal_names_are_mov
     server.succeed("check")
 
 
-def test_undo_waits_until_the_server_is_back_and_reset(server):
-    server.succeed("apply")
-    server.lend()
-    server.refuses("undo", naming="lent")
-    server.hand_back(reset=False)
-    server.write("/var/lib/fivespot-host/fivespot-host")
-    server.refuses("undo", naming="fivespot-host clean-up")
-    server.path("/etc/kubernetes/kubelet.conf").unlink()
+def test_undo_waits_until_the_server_is_back_and_reset(prepared):
+    prepared.lend()
+    prepared.refuses("undo", naming="lent")
+    prepared.hand_back(reset=False)
+    prepared.write("/var/lib/fivespot-host/fivespot-host")
+    prepared.refuses("undo", naming="fivespot-host clean-up")
+    prepared.path("/etc/kubernetes/kubelet.conf").unlink()
     for path, content, naming in (
         ("/run/tasks/job", "", "Containers"),
         ("/run/user/lending", "", "pkill"),
         ("/run/docker/1", GPUS, "train"),
         ("/run/needs-containerd", "docker.service\n", "docker.service"),
     ):
-        server.write(path, content)
-        server.refuses("undo", naming=naming)
-        server.path(path).unlink()
-    server.refuses("undo", "--name=lab-2", naming="lab-2")
-    server.succeed("undo")
+        prepared.write(path, content)
+        prepared.refuses("undo", naming=naming)
+        prepared.path(path).unlink()
+    prepared.refuses("undo", "--name=lab-2", naming="lab-2")
+    prepared.succeed("undo")
 
 
 @pytest.mark.long(in_ci=[0, 2, 12])

@@ -99,12 +99,11 @@ def test_what_the_owner_had_before_stays(server):
         ("allow from 10.0.0.0/8 to any port 22", False),
     ],
 )
-def test_the_last_rule_that_admits_ssh_stays(server, owners_rule, stays):
-    server.succeed("apply")
-    server.write("/etc/ufw/rules", server.read("/etc/ufw/rules").replace(OWNERS_RULE, f"{owners_rule}\n"))
-    server.succeed("undo")
+def test_the_last_rule_that_admits_ssh_stays(prepared, owners_rule, stays):
+    prepared.write("/etc/ufw/rules", prepared.read("/etc/ufw/rules").replace(OWNERS_RULE, f"{owners_rule}\n"))
+    prepared.succeed("undo")
     kept = ["allow from 192.0.2.0/24 to any port 22,10250 proto tcp"] if stays else []
-    assert server.read("/etc/ufw/rules").splitlines() == [owners_rule, *kept]
+    assert prepared.read("/etc/ufw/rules").splitlines() == [owners_rule, *kept]
 
 
 def test_firewalld_gets_its_rules_at_once_and_for_later_and_keeps_the_owners(server):
@@ -139,19 +138,18 @@ def test_what_the_owner_has_in_the_kubelets_places_stays(server, path):
     assert server.state(*RESTORED) == before
 
 
-def test_what_a_clean_up_leaves_of_the_kubelets_folders_is_not_taken_for_a_node(server):
-    server.succeed("apply")
-    server.lend()
-    server.hand_back()
+def test_what_a_clean_up_leaves_of_the_kubelets_folders_is_not_taken_for_a_node(prepared):
+    prepared.lend()
+    prepared.hand_back()
     for kubelet in ("/var/lib/kubelet", "/var/lib/k0s/kubelet"):
         for folder in ("pods", "pki", "plugins/csi", "plugins_registry", "device-plugins"):
-            server.path(f"{kubelet}/{folder}").mkdir(parents=True)
+            prepared.path(f"{kubelet}/{folder}").mkdir(parents=True)
         for socket in ("plugins/csi/csi.sock", "plugins_registry/csi.sock", "device-plugins/gpu.sock"):
-            os.mknod(server.path(f"{kubelet}/{socket}"), stat.S_IFSOCK)
-    server.succeed("apply")
-    server.succeed("undo")
-    assert not server.path("/var/log/pods").exists()
-    server.succeed("check")
+            os.mknod(prepared.path(f"{kubelet}/{socket}"), stat.S_IFSOCK)
+    prepared.succeed("apply")
+    prepared.succeed("undo")
+    assert not prepared.path("/var/log/pods").exists()
+    prepared.succeed("check")
 
 
 def test_flannel_among_the_owners_own_network_plugins_stays(server):
@@ -163,12 +161,11 @@ def test_flannel_among_the_owners_own_network_plugins_stays(server):
     assert server.path("/opt/cni/bin/flannel").exists()
 
 
-def test_a_folder_on_which_a_disk_is_mounted_stays(server):
-    server.succeed("apply")
-    server.path("/var/lib/kubelet/lost+found").mkdir(parents=True)
-    server.write("/run/mounts", "/var/lib/kubelet\n")
-    assert "/var/lib/kubelet" in server.succeed("undo")
-    assert (server.path("/var/lib/kubelet/lost+found").exists(), server.path(RECORD).exists()) == (True, False)
+def test_a_folder_on_which_a_disk_is_mounted_stays(prepared):
+    prepared.path("/var/lib/kubelet/lost+found").mkdir(parents=True)
+    prepared.write("/run/mounts", "/var/lib/kubelet\n")
+    assert "/var/lib/kubelet" in prepared.succeed("undo")
+    assert (prepared.path("/var/lib/kubelet/lost+found").exists(), prepared.path(RECORD).exists()) == (True, False)
 
 
 def test_a_node_that_was_never_prepared_is_left_alone(server):
