@@ -29,9 +29,9 @@ reset_node() {
 
 # Unless its folder is on a shared mount, as it is under systemd, the kubelet mounts that folder on itself.
 unmount_root_dir() {
-    folder=$(readlink -f "$ROOT_DIR")
+    folder=$(readlink -f "$ROOT_DIR" | sed 's/ /\\040/g')
     before=$(grep -csF " $folder " "$OWNERS_MOUNTS")
-    if [ -n "$before" ] && [ "$(grep -cF " $folder " "$ROOT/proc/mounts")" -gt "$before" ]; then umount "$folder"; fi
+    if [ -n "$before" ] && [ "$(grep -cF " $folder " "$ROOT/proc/mounts")" -gt "$before" ]; then umount "$ROOT_DIR"; fi
 }
 
 # The runtime then has the network plugin release the Pods' addresses, ports and network namespaces.
