@@ -101,6 +101,7 @@ lint:
     shellcheck --external-sources --check-sourced servers/prepare-server servers/pack $(grep -rl '^#!' servers/files) tests/system/servers/programs/*
     grep -rh '^Exec.*sh -c' servers/files | cut -d "'" -f 2 | shellcheck --shell=sh -
     shellcheck --external-sources $(grep -rl '^#!/bin/sh' tools/testhosts/files tools/testservers/files) tools/testhosts/files/*.sh tools/testguest/files/init
+    shellcheck --external-sources $(grep -rl '^#!/bin/sh' tests/system/guard/census_files) tests/system/guard/census_files/*.sh
     lint-imports --no-cache
     mypy fivespot tools benchmarks examples hatch_build.py
 

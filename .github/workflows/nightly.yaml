@@ -69,6 +69,7 @@ jobs:
           - mutants
           - cores
           - night
+          - census
           - hosts
           - soak
           - comparison

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from .bounds import benchmark
+from .census import census
 from .comparison.proof import comparison
 from .controller_runtime import controller_runtime
 from .cores.proof import cores
@@ -88,6 +89,14 @@ PROOFS = (
         "night",
         "A guarded night takes at most 10 status writes and 24 requests for a host.",
         benchmark("night"),
+        needs_programs=False,
+    ),
+    Proof(
+        "census",
+        "After a random night and its clean-up, a random server has the same files, mounts, users, interfaces and "
+        "firewall rules as before the join, except for what its owner did and the short list of the owners' page.",
+        census,
+        cases=300,
         needs_programs=False,
     ),
     Proof(

@@ -57,7 +57,7 @@ def truth(budget: Budget) -> Result:
 
 
 def _days(name: str, budget: Budget, day: Callable[[int], tuple[int, str]]) -> Result:
-    log = _run_cases(name, budget, count(budget.seed), day)
+    log = run_cases(name, budget, count(budget.seed), day)
     days = sum(1 for _ in takewhile(lambda seed: str(seed) in log, count(budget.seed)))
     seeds = f"seeds {budget.seed} to {budget.seed + days - 1}"
     return log.result([("Days", f"{days}, {seeds}")])
@@ -67,7 +67,7 @@ def answers(budget: Budget) -> Result:
     """Run plans with one request that gets a bad answer, in random order, until every case was run."""
     with capture_logs():
         begun = list(cases(Random(budget.seed)))
-    log = _run_cases("answers", budget, iter(begun), _answer)
+    log = run_cases("answers", budget, iter(begun), _answer)
     ran = [case for case in begun if str(case) in log]
     facts = [
         ("Cases", f"{len(ran)} of {len(begun)}"),
@@ -86,7 +86,7 @@ def mutants(budget: Budget) -> Result:
     return Result(facts, failures)
 
 
-def _run_cases(name: str, budget: Budget, cases: Iterator[C], work: Callable[[C], tuple[C, str]]) -> CaseLog:
+def run_cases(name: str, budget: Budget, cases: Iterator[C], work: Callable[[C], tuple[C, str]]) -> CaseLog:
     """Run the cases that have not passed yet; ``work`` returns its case and the failure, if any."""
     log = CaseLog(REPORTS / f"{name}.jsonl", current_commit(), resume=budget.resume)
     left = (case for case in islice(cases, budget.cases) if str(case) not in log.passed)
