@@ -32,9 +32,17 @@ def _k0s_paths(spec: Mapping[str, Any]) -> list[tuple[str, object]]:
     return [
         ("k0s-dir", spec.get("k0sInstallDir")),
         ("token-file", working_folder and f"{working_folder}/k0s.token"),
+        # The kubelet's own --root-dir does not move the certificate, which k0s gets before it starts a kubelet.
+        ("cert-dir", k0s_flag_values(spec, "root-dir") and f"{_k0s_kubelet_folder(spec)}/pki"),
         *(
             (name, value.removeprefix("remote:"))
             for flag, name in _K0S_FLAGS.items()
             for value in k0s_flag_values(spec, flag)
         ),
     ]
+
+
+def _k0s_kubelet_folder(spec: Mapping[str, Any]) -> str:
+    """Return the folder that k0s itself takes for the kubelet's. Of a repeated flag, the last counts."""
+    data_folder = ["/var/lib/k0s", *k0s_flag_values(spec, "data-dir")][-1]
+    return [f"{data_folder}/kubelet", *k0s_flag_values(spec, "kubelet-root-dir")][-1]
