@@ -196,6 +196,9 @@ def draw(seed: int) -> Case:
     if moved_by in MOVED_BY_SERVER:
         # The owners' page has this exception: the kubelet overwrites the file before the script can know the folder.
         before = tuple(thing for thing in before if thing != "$root/cpu_manager_state")
+        # And this one: after such a power cut the guard starts no kubelet, which alone could show the folder.
+        if guarded and night == Night.POWER_CUT and step in ("kubelet", "certificate"):
+            step = "afterwards"
     # The kubelet then mounts its folder onto itself. That mount has to stay if the owner uses it.
     private = random.choice(("/", "/data")) if night != Night.BUSY_VOLUME and chance(0.15) else ""
     if private:
