@@ -1,6 +1,8 @@
 """``fivespot rehearse`` tells the faults of real hosts apart, on Flannel and kube-proxy."""
 
 import json
+import os
+import pty
 import signal
 import subprocess
 
@@ -8,6 +10,7 @@ import pytest
 
 from controlplane import select
 from fivespot.api import names
+from fivespot.guard import NOT_CLEANED_UP, REFUSALS
 from hosts.newcomer import NAMESPACE
 from hosts.office import office
 from testhosts import IMAGE
@@ -99,3 +102,47 @@ def test_a_wrong_key_a_closed_tunnel_and_a_server_that_is_off_fail_and_the_sound
 
         abandon_a_rehearsal(user, sound)
         assert user.run(f"kubectl get sm,manualschedules -l {names.LABEL_REHEARSAL} -o name") == ""
+
+
+def close_the_terminal_of_a_rehearsal(user, host):
+    """Close it during the join, and return the exit code."""
+    window, terminal = pty.openpty()
+    streams = dict.fromkeys(("stdin", "stdout", "stderr"), terminal)
+    with subprocess.Popen(["setsid", "--ctty", *command_for(host)], env=user.environment, **streams) as process:
+        os.close(terminal)
+        user.run(f"kubectl wait --for=create machine/{host.name}-rehearsal --timeout=2m")
+        os.close(window)
+        return process.wait(600)
+
+
+@pytest.mark.timeout(2400)
+@pytest.mark.contract("H2", "H6")
+def test_a_clean_up_that_leaves_the_node_fails_and_a_closed_terminal_leaves_nothing(tmp_path):
+    with office(tmp_path, hosts=3) as lab:
+        user = lab.user
+        *desks, permanent = user.cluster.hosts
+        sound, broken = desks
+        for desk in desks:
+            lab.lan.plug_in(desk)
+            desk.run(f"rm {FIXED_NETWORK}")
+        user.apply_lab()
+        user.list_hosts(*desks)
+        # Without --force it asks a question, which nobody answers.
+        own_list = [{"op": "add", "path": "/spec/hosts/1/infrastructure/cleanUpCommands", "value": ["kubeadm reset"]}]
+        user.run(f"kubectl patch sms/lab --type=json -p '{json.dumps(own_list)}'")
+        first_command = "{.spec.infrastructureSpec.spec.cleanUpCommands[0]}"
+        user.run(f"kubectl wait sm/{broken.name} --for=create --for=jsonpath='{first_command}'")
+        user.run("kubectl wait sm --all --for=condition=Ready")
+
+        code, outcomes = rehearse(user, sound, broken)
+
+        failure = outcomes[broken.name]
+        assert (code, outcomes[sound.name]["result"], failure["round"]) == (1, "passed", 2), outcomes
+        assert REFUSALS[NOT_CLEANED_UP].cause in failure["cause"]
+        assert [each["code"] for each in failure["remedies"] if each["code"] == "ConfirmHandback"] == []
+        broken.run("test ! -e /var/lib/kubelet/pki/kubelet-client-current.pem && test ! -e /sys/class/net/cni0")
+        assert "KUBE-SERVICES" not in broken.run("iptables-save")
+
+        assert close_the_terminal_of_a_rehearsal(user, sound) == 128 + signal.SIGHUP
+        assert user.run(f"kubectl get sm,manualschedules -l {names.LABEL_REHEARSAL} -o name") == ""
+        assert ([list_processes(desk).of_cluster for desk in desks], list(user.nodes())) == ([[], []], [permanent.name])
