@@ -10,6 +10,7 @@ from harness.wait import eventually
 from support.log_folder import log_folder
 from testhosts import NAMESPACE, census
 from testhosts.tenants import JOB, list_processes
+from testhosts.volume import ON_HOSTS
 
 TAINT = {"key": "example.com/lent", "value": "nights", "effect": "NoSchedule"}
 SWITCH = {"apiVersion": "spotschedules.5spot.finos.org/v1alpha1", "kind": "ManualSchedule"}
@@ -78,14 +79,14 @@ def assert_only_evicted(user, job, at_least=1, *, rehearsed=False):
 
 
 def expect_as_before(host, before, *, guarded, kinds=tuple(census.Kind)):
-    """The host is as in the census from before its join, and no Pod runs or is known to its containerd."""
+    """The host is as in the census from before its join, and no Pod runs or is known to its containerd.
+
+    What Jobs have written to the shared volume stays.
+    """
 
     def is_as_before():
-        left = [
-            each
-            for each in census.differences(before, census.take(host.run), guarded=guarded)
-            if each.item.kind in kinds
-        ]
+        differences = census.differences(before, census.take(host.run), guarded=guarded, also=[ON_HOSTS])
+        left = [each for each in differences if each.item.kind in kinds]
         assert not left, "\n".join(map(repr, left))
         return True
 

@@ -6,16 +6,22 @@ from itertools import product
 import pytest
 
 from fivespot.api import names
-from hosts.real_hosts import logs_kept, set_switch, status_of, switched_machine, until
+from hosts.real_hosts import expect_as_before, logs_kept, set_switch, status_of, switched_machine, until
 from support.releases import source_of
-from testhosts import NAMESPACE, Distribution, HostCluster
+from testhosts import NAMESPACE, Distribution, HostCluster, census
 from testhosts.tenants import JOB, list_processes, stubborn_pods
 
-pytestmark = [pytest.mark.long, pytest.mark.usefixtures("hosts_available")]
+pytestmark = [pytest.mark.long, pytest.mark.usefixtures("hosts_available"), pytest.mark.timeout(2400)]
 
-LAST_RELEASE = "9583ec47"
-"""The commit of 0.11.0."""
+LAST_RELEASE = "80a828c6"
+"""The commit of 0.12.0."""
 KINDS = list(product(Distribution, (False, True)))
+KEYS_AND_PODS = """
+for folder in /var/lib/kubelet /var/lib/k0s/kubelet; do
+    ls -d $folder/pki/kubelet-client-2* $folder/pods/* 2>&- || true
+done
+ctr --namespace k8s.io containers list --quiet
+"""
 
 
 def machine_uids(cluster):
@@ -36,16 +42,36 @@ def evening(cluster):
     await_jobs(cluster)
 
 
-def morning(cluster):
+def end_night(cluster):
     for host in cluster.hosts:
         set_switch(cluster, host.name, on=False)
-    for host, (_, guarded) in zip(cluster.hosts, KINDS, strict=True):
+    for host in cluster.hosts:
         until(lambda host=host: status_of(cluster, host.name)["phase"] == "Inactive", timeout=300, what="it is back")
+    cluster.plane.kubectl("delete", "pods", "--all", "--force", f"--namespace={NAMESPACE}")
+
+
+def morning(cluster):
+    end_night(cluster)
+    for host, (_, guarded) in zip(cluster.hosts, KINDS, strict=True):
         assert list_processes(host).of_cluster == []
         host.run("test ! -e /etc/kubernetes/kubelet.conf; test ! -e /var/lib/k0s/kubelet.conf")
         conditions = {each["type"]: each["status"] for each in status_of(cluster, host.name)["conditions"]}
         assert not guarded or conditions["HostVacated"] == "True"
-    cluster.plane.kubectl("delete", "pods", "--all", "--force", f"--namespace={NAMESPACE}")
+
+
+def keys_and_pods(cluster):
+    return {(host.name, name) for host in cluster.hosts for name in host.run(KEYS_AND_PODS).split()}
+
+
+def morning_without_clean_up(cluster):
+    """Return what is left."""
+    for host in cluster.hosts:
+        host.run("systemctl stop ssh")
+    end_night(cluster)
+    for host in cluster.hosts:
+        assert "kubelet-client" in host.run(KEYS_AND_PODS)
+        host.run("systemctl start ssh")
+    return keys_and_pods(cluster)
 
 
 @contextmanager
@@ -65,24 +91,56 @@ def await_reconciled(cluster, priority):
         cluster.plane.kubectl("wait", f"sm/{host.name}", seen, "--timeout=120s", seconds=150)
 
 
-@pytest.mark.timeout(2400)
+def lend_all(cluster):
+    cluster.plane.api.create(stubborn_pods())
+    for host, (_, guarded) in zip(cluster.hosts, KINDS, strict=True):
+        guard = {"handback": {"deadline": "1h", "enforceOnHost": True}} if guarded else {}
+        switched_machine(cluster, host, **guard)
+    await_jobs(cluster)
+
+
 def test_a_change_of_release_in_the_night_replaces_no_machine_and_each_server_joins_the_next_night(tmp_path):
+    """A night ends with the clean-up of the release that began it, so only the second one has to pass the census."""
     old = source_of(LAST_RELEASE, tmp_path)
     with HostCluster([distribution for distribution, _ in KINDS]) as cluster:
-        cluster.plane.api.create(stubborn_pods())
         with release(cluster, old):
-            for host, (_, guarded) in zip(cluster.hosts, KINDS, strict=True):
-                guard = {"handback": {"deadline": "1h", "enforceOnHost": True}} if guarded else {}
-                switched_machine(cluster, host, **guard)
-            await_jobs(cluster)
-            cluster.hosts[0].run("test ! -e /var/lib/fivespot-host")
-
-        for priority, source in enumerate((None, old), start=1):
+            lend_all(cluster)
             uids = machine_uids(cluster)
-            with release(cluster, source):
-                await_reconciled(cluster, priority)
-                assert machine_uids(cluster) == uids
-                morning(cluster)
-                evening(cluster)
-                if source:
-                    morning(cluster)
+
+        with release(cluster):
+            await_reconciled(cluster, priority=1)
+            assert machine_uids(cluster) == uids
+            morning(cluster)
+            for host in cluster.hosts:
+                # The last release leaves this file, which the next join overwrites and the next clean-up removes.
+                host.run("rm -f /run/kubeadm/kubeadm-join-config.yaml")
+            censuses = [census.take(host.run) for host in cluster.hosts]
+            evening(cluster)
+            uids = machine_uids(cluster)
+
+        with release(cluster, old):
+            await_reconciled(cluster, priority=2)
+            assert machine_uids(cluster) == uids
+            morning(cluster)
+            for host, before, (_, guarded) in zip(cluster.hosts, censuses, KINDS, strict=True):
+                expect_as_before(host, before, guarded=guarded)
+            evening(cluster)
+
+
+def test_the_join_of_each_release_clears_what_a_missed_clean_up_of_the_other_has_left(tmp_path):
+    old = source_of(LAST_RELEASE, tmp_path)
+    with HostCluster([distribution for distribution, _ in KINDS]) as cluster:
+        with release(cluster):
+            lend_all(cluster)
+            left = morning_without_clean_up(cluster)
+
+        with release(cluster, old):
+            evening(cluster)
+            assert left.isdisjoint(keys_and_pods(cluster))
+            left = morning_without_clean_up(cluster)
+
+        with release(cluster):
+            evening(cluster)
+            assert left.isdisjoint(keys_and_pods(cluster))
+            morning(cluster)
+            assert keys_and_pods(cluster) == set()
