@@ -125,7 +125,10 @@ def _check_spares_etcd(host: Host, commands: Sequence[object], edited: str, resu
     key = host.obj.key
     advice = f"Add {SPARE_ETCD} to kubeadm reset, also in your manifest"
     if not host.remote.get("pool"):
-        advice += ". If the commands only reset the server, remove them instead, to get the default clean-up"
+        advice = (
+            "That reset also deletes the owner's admin.conf and keys. Remove the commands, also in your manifest, to "
+            f"get the default clean-up, which spares them all. If you have to keep it, add {SPARE_ETCD}"
+        )
     result.warning(
         "ResetErasesEtcd",
         f"the cleanUpCommands of {key} erase whatever the server's owner keeps in /var/lib/etcd",
