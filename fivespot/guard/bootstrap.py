@@ -106,10 +106,12 @@ def _with_script(bootstrap: Mapping[str, Any], settings: Mapping[str, str], *, g
     parts = {f"part-{number}": part for number, part in enumerate(program_parts(guarded=guarded), start=1)}
     # k0smotron gives a new folder the permissions of the first file in it.
     files = [{"path": f"{DELIVERY_FOLDER}/{name}", "permissions": "0700", "content": parts[name]} for name in parts]
-    words = _words({"distribution": kind.distribution, **settings, **layout_settings(kind.distribution, spec)})
+    given = {"distribution": kind.distribution, **settings, **layout_settings(kind.distribution, spec)}
+    # These two only tell whether this is the right server, which the first command decides.
+    recorded = given | {"name": "", "endpoint": ""}
     unpack = _command(f"-c 'cd {DELIVERY_FOLDER} && cat {' '.join(parts)} | {UNPACK} >{_SCRIPT}'")
-    clear = _command(f"{_DELIVERED} clear {words}")
-    begin = _command(f"{_DELIVERED} {'arm' if guarded else 'record'} {words}")
+    clear = _command(f"{_DELIVERED} clear {_words(given)}")
+    begin = _command(f"{_DELIVERED} {'arm' if guarded else 'record'} {_words(recorded)}")
     verify = [_command(f"{INSTALLED_SCRIPT} verify {settings['lending']}")] if guarded else []
 
     spec["files"] = [*(spec.get("files") or ()), *files]

@@ -15,7 +15,7 @@ UNPACK: Final = "base64 -d | gzip -d"
 _SOURCES: Final = Path(__file__).with_name("host")
 _ONLY_WITH_GUARD: Final = frozenset({"memory.sh", "cluster.sh", "service.sh", "arm.sh", "owner.sh"})
 _INCLUSION: Final = re.compile(r"^\. \./(\S+)\n", re.MULTILINE)
-_ONLY_FOR_READERS: Final = re.compile(r"^ *(?:#(?: .*)?)?\n|^(?:    )+|(?<= )\\\n", re.MULTILINE)
+_ONLY_FOR_READERS: Final = re.compile(r"^ *(?:#(?: .*)?)?\n|^(?:    )+|(?<= )\\\n|(?<=[|&]{2}| \|)\n", re.MULTILINE)
 """Comments, empty lines, indentation, and the line breaks within a command."""
 _PART_LENGTH: Final = 10_200
 """A file of a KubeadmConfig may have 10,240 characters."""

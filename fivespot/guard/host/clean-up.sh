@@ -30,13 +30,14 @@ clean_up() {
 
 # A process that cannot be killed would keep the output open, so its reader has a limit too.
 undo_in_time() {
-    timeout -s KILL "$UNDO_LIMIT" sh "$SELF" undo </dev/null 2>&1 | timeout -s KILL "$UNDO_LIMIT" cat |
-        while read -r line; do log "${line#fivespot-host: }"; done
+    mkdir -p "$RUN_DIR"
+    # A second clean-up waits, or it would delete the files that the first puts back. Only root can hold this lock.
+    (umask 077 && timeout -s KILL "$UNDO_LIMIT" flock "$RUN_DIR/lock" sh "$SELF" undo) </dev/null 2>&1 |
+        timeout -s KILL "$UNDO_LIMIT" cat | while read -r line; do log "${line#fivespot-host: }"; done
 }
 
 undo_lending() {
     load_lending || return 0
-    mkdir -p "$RUN_DIR"
     stop_guard
     # A provider that breaks a join off leaves it running.
     if has_our_mark; then kill_all join; fi

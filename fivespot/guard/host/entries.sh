@@ -46,7 +46,9 @@ print_kubelet_entries() {
     print_in "$ROOT_DIR" cpu_manager_state memory_manager_state dra_manager_state dra_health_state \
         pod_status_manager_state allocated_pods_state actuated_pods_state graceful_node_shutdown_state \
         pod-resources/kubelet.sock pods-api/pods-api.sock
-    print_existing "$ROOT_DIR"/plugins/kubernetes.io/* "$ROOT_DIR"/image_manager/pull*/sha256-*
+    # Each CSI volume is an entry, so that a folder "csi" from before the join does not make all of them the owner's.
+    print_existing "$ROOT_DIR"/plugins/kubernetes.io/[!c]* "$ROOT_DIR"/plugins/kubernetes.io/csi/*/* \
+        "$ROOT_DIR"/image_manager/pull*/sha256-*
     print_in "$ROOT/var/lib/kubelet/device-plugins" kubelet.sock kubelet_internal_checkpoint
 }
 
@@ -72,6 +74,9 @@ print_all_entries() {
     print_kubelet_entries
     print_join_entries
 }
+
+# Call this before the join, which writes through a link.
+record_owners_entries() { { print_all_entries; print_join_entries | with_each_line readlink -e; } | record_as_owners; }
 
 # The next three functions read one entry a line.
 
@@ -101,9 +106,9 @@ record_older_as_owners() {
     done | without_owners | record_as_owners
 }
 
-# The join and the kubelet have overwritten them.
+# The join and the kubelet have overwritten them. The link to a log that the kubelet has deleted is of no use.
 put_back_owners_files() {
-    find "$OWNERS_DIR" ! -type d 2>/dev/null | while IFS= read -r copy; do
+    find "$OWNERS_DIR" ! -type d ! -name '*.log' 2>/dev/null | while IFS= read -r copy; do
         entry=${copy#"$OWNERS_DIR"}
         [ ! -L "$entry" ] || rm -f "$entry"
         cp -a "$copy" "$entry"

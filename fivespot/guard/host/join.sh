@@ -113,7 +113,7 @@ need_programs() {
 
 # Set $settings and the paths for the new lending, or refuse it.
 check_may_join() {
-    need_programs awk chroot cksum date find grep mount od sed sha256sum sleep stat timeout tr umount unshare xargs
+    need_programs awk chroot cksum date find flock grep od sed sha256sum sleep stat timeout tr umount unshare xargs
     # The owner may have taken the server back while the spec's commands ran.
     check_earlier_lending
     settings="$(print_runtime_setting) ${GIVEN#* }"
@@ -139,7 +139,7 @@ begin_lending() {
         allow_kubelet &&
         save_owners_routes &&
         record_trusted_keys &&
-        print_all_entries | record_as_owners &&
+        record_owners_entries &&
         cat "$ROOT/proc/mounts" >"$OWNERS_MOUNTS" &&
         remember stop-at "$given_stop_at" &&
         mkdir -p "$KUBELET_DIR" &&

@@ -134,7 +134,7 @@ remove_tables() {
 remove_interfaces() {
     for interface in $(attempt ip -o link show | awk -F ': ' '{ print $2 }' | grep -xE "$1"); do
         if has_port_in_use "$interface"; then
-            note_leftover "the bridge $interface stays, because something that is not of the cluster uses it"
+            note_leftover "the bridge $interface stays, because something else uses it"
         else
             remove "the interface $interface" ip link delete "$interface"
         fi

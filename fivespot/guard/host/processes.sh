@@ -139,11 +139,11 @@ await_end_of() {
 # reset would destroy.
 find_foreign() {
     if ! none_running shim container; then
-        status=176 reason="containers that are not of a lending run in the Pods' cgroup, or in the namespace k8s.io of $SOCKET"
+        status=176 reason="other containers run in the Pods' cgroup, or in the namespace k8s.io of $SOCKET"
     elif [ -e "$UNIT_DIR/k0scontroller.service" ] || [ -e "$ROOT/etc/init.d/k0scontroller" ]; then
         status=177 reason="it is a k0s controller"
     elif ! await_end_of kubelet foreign; then
-        status=178 reason="a kubelet that is not of a lending is running, has left Pods, or listens on port 10250"
+        status=178 reason="another kubelet is running, has left Pods, or listens on port 10250"
     else
         return 1
     fi

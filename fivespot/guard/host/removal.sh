@@ -18,7 +18,7 @@ run_for() {
     timeout -s KILL "$limit" "$@"
     # GNU's timeout exits with 137, and that of uutils with 124.
     case $? in 124 | 137)
-        say "this command was killed after $limit seconds: $*"
+        say "this command has failed after $limit seconds: $*"
         return 1
         ;;
     esac

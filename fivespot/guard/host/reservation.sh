@@ -9,10 +9,10 @@ KUBELET_WAIT=90
 
 reserve_for_owner() {
     if ! missing=$(print_missing_reservation) || { [ -n "$missing" ] && ! add_to_system_reserved "$missing"; }; then
-        log "nothing is reserved for the owner, because the kubelet's settings have an unknown form; set system-reserved"
+        log "nothing is added for the owner, because the kubelet's settings cannot be read; set system-reserved"
         return 0
     elif [ -z "$missing" ]; then
-        log "nothing more is reserved for the owner, because the kubelet has reservations of its own"
+        log "nothing is added for the owner, because the kubelet has reservations of its own"
         return 0
     fi
     log "reserving $missing for the system and the owner"

@@ -90,11 +90,10 @@ poll() {
 find_cause() {
     if recall ended; then
         cause=$fact
-    elif ! kubelet_is_ours; then
-        cause=removed
     elif ! recall joined; then
-        is_joining || cause=removed
-    elif [ ! -e "$KUBELET_CONF" ]; then
+        # The join may be halfway through writing its CA, so only the mark counts yet.
+        has_our_mark && is_joining || cause=removed
+    elif ! kubelet_is_ours || [ ! -e "$KUBELET_CONF" ]; then
         cause=removed
     elif recall boot-time || [ $((uptime - ${first_asked_at:-$uptime})) -ge "$FIRST_ANSWER_WAIT" ]; then
         if stops_by "$now"; then cause=deadline; fi

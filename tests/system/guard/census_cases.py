@@ -14,6 +14,7 @@ from random import Random
 KUBEADM, K0S = "kubeadm", "k0s"
 SECRET = "volumes/kubernetes.io~secret/db"
 RAM_DISK = "/data/local/ram"
+CSI_FOLDER, LINKED_CONFIGURATION = "empty folder for CSI", "linked kubeadm-flags.env"
 
 
 class Night(StrEnum):
@@ -70,10 +71,14 @@ _OLD_FILES = (
     "$certs/kubelet.key",
 )
 """These have names that a join or a Pod could use too, so only their age shows whose they are."""
+_ONLY_BEFORE = (*_OLD_FILES, CSI_FOLDER, LINKED_CONFIGURATION)
 
 ON_DISK = {
     **{path: f'put "{path}" "# of the owner"' for path in (*_FILES, *_OLD_FILES)},
     "link": 'mkdir -p "$root"; ln -s /srv/share "$root/share"',
+    CSI_FOLDER: 'mkdir -p "$root/plugins/kubernetes.io/csi"',
+    LINKED_CONFIGURATION: """put /srv/kubelet.env "# of the owner"; mkdir -p /var/lib/kubelet
+        ln -s /srv/kubelet.env /var/lib/kubelet/kubeadm-flags.env""",
     "users": "for name in etcd kube-apiserver; do echo $name:x:998:998::/:/bin/false; done >>/etc/passwd",
 }
 UNTIL_BOOT = {
@@ -183,7 +188,7 @@ def draw(seed: int) -> Case:
     guarded = may_have_guard and chance(0.45)
     things = [*ON_DISK, *UNTIL_BOOT]
     before = some(things, random.choice((0.05, 0.3)))
-    at_night = some((each for each in things if each not in (*before, *_OLD_FILES)), random.choice((0, 0.2, 0.5)))
+    at_night = some((each for each in things if each not in (*before, *_ONLY_BEFORE)), random.choice((0, 0.2, 0.5)))
     steps = ("before", *STEPS[distribution], "afterwards")
     step = {
         Night.POWER_CUT: random.choice(("", "reset", random.choice(steps))),

@@ -74,6 +74,11 @@ def test_a_join_that_is_told_of_no_ca_is_cleaned_up_once_it_has_ended(server: Se
     assert_the_node_goes(server)
 
 
+def test_the_guard_bears_with_a_kubeconfig_that_is_half_written(server: Server) -> None:
+    half = f"mkdir -p etc/kubernetes; echo clusters: >{KUBEADM.kubeconfig}; sleep 3; rm {KUBEADM.kubeconfig}"
+    assert server.lend(join=f"{half}; join-cluster") == server.processes.keys()
+
+
 def test_the_trusted_key_may_be_any_one_of_a_bundle(server: Server) -> None:
     server.scripts.answer("join-cluster", lambda: server.join(OTHER_CA + CLUSTER_CA))
     server.bootstrap(guarded=False, join=BREAKS_OFF)

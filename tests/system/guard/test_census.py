@@ -8,7 +8,7 @@ import pytest
 
 import testhosts
 
-from .census_cases import K0S, MOVED_BY_SERVER, RAM_DISK, SECRET, Case, Night, draw
+from .census_cases import CSI_FOLDER, K0S, LINKED_CONFIGURATION, MOVED_BY_SERVER, RAM_DISK, SECRET, Case, Night, draw
 from .census_night import play
 
 pytestmark = pytest.mark.contract("B19.15")
@@ -22,6 +22,8 @@ EXAMPLES = {
     "the owner's node beside the guard": Case(guarded=True, night=Night.OWNERS_NODE, step="afterwards"),
     "a RAM disk below a volume": Case(volumes=("local",), at_night=("RAM disk",), night=Night.KILL_SWITCH),
     "a folder that the server has moved": Case(moved_by="/etc/default/kubelet", night=Night.KILL_SWITCH),
+    "a volume in an old folder for CSI": Case(before=(CSI_FOLDER,), volumes=("csi",), night=Night.KILL_SWITCH),
+    "a file that the join writes through a link": Case(before=(LINKED_CONFIGURATION,)),
     "the logs of Pods": Case(before=("/var/log/pods/notes.txt",)),
 }
 HARM_OF_0_12 = {

@@ -6,7 +6,7 @@ from dataclasses import replace
 
 import pytest
 
-from fivespot.guard import REFUSALS, Target
+from fivespot.guard import REFUSALS, Target, clean_up_command
 from unit.guard.kernel import BOOT_SETTINGS, Process
 from unit.guard.server import (
     EVENING,
@@ -283,6 +283,14 @@ def test_a_reset_that_is_killed_fails_the_clean_up_and_the_next_join_tries_again
     server.scripts.answer("kubeadm", server.remove_pods)
     assert server.lend(guarded=False) == server.processes.keys()
     assert server.resets == 1
+
+
+def test_a_second_clean_up_at_the_same_time_spares_the_files_that_the_first_puts_back(server: Server) -> None:
+    server.write(KUBEADM.flags_file, "mine")
+    server.lend(guarded=False)
+    server.scripts.answer("kubeadm", lambda *_: server.remove_pods()._replace(seconds=5))
+    server.run(f"{clean_up_command(PROD)} & sleep 14; {clean_up_command(PROD)}; wait")
+    assert ((server.root / KUBEADM.flags_file).read_text(), server.resets) == ("mine", 1)
 
 
 def test_a_join_that_still_runs_is_ended_first_and_the_owners_kubeadm_is_not(server: Server) -> None:

@@ -17,8 +17,8 @@ from pathlib import Path
 from typing import NamedTuple
 
 _TOOLS = (
-    "sh awk base64 cat cksum cp env find grep gzip install ln mkdir mkfifo mv od readlink rm rmdir sed sha256sum sort "
-    "stat touch tr xargs"
+    "sh awk base64 cat cksum cp env find flock grep gzip install ln mkdir mkfifo mv od readlink rm rmdir sed sha256sum "
+    "sort stat touch tr xargs"
 )
 _FIRST_WAIT, _LONGEST_WAIT = 0.004, 0.064
 """Seconds between two looks at the scripts. A look costs CPU time, so a busy machine must not cause more of them."""
@@ -151,7 +151,8 @@ def _family(pids: Iterable[int]) -> dict[int, bool]:
         try:
             before = _read_activity(pid)
             descendants = _family(before.children)
-            waits = (bool(descendants) or _reads_a_pipe(pid)) and before.state == "S" and not _is_runnable(pid)
+            has_cause = bool(descendants) or _reads_a_pipe(pid) or _read(pid, "comm") == "flock\n"
+            waits = has_cause and before.state == "S" and not _is_runnable(pid)
             after = _read_activity(pid)
         except OSError:
             continue
