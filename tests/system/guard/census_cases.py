@@ -208,6 +208,8 @@ def draw(seed: int) -> Case:
     private = random.choice(("/", "/data")) if night != Night.BUSY_VOLUME and chance(0.15) else ""
     if private:
         at_night = tuple(thing for thing in at_night if thing not in ("RAM disk", "mount", "mounted share"))
+        # It also covers the owner's mounts in that folder. Even the kubelet then misses files, such as its key.
+        places |= {place: "link" for place in places if place.startswith(("$root", "$certs"))}
     return Case(
         distribution=distribution,
         guarded=guarded,

@@ -45,8 +45,8 @@ ask_runtime() {
         syswrite S, "$ARGV[1]\n"; print <S>' "$@"
 }
 
-# Print the mount points, the latest first, with the kernel's escapes.
-print_mounts() { cut -d ' ' -f 2 /proc/mounts | tac; }
+# Print the mount points, with the kernel's escapes.
+print_mounts() { cut -d ' ' -f 2 /proc/mounts; }
 
 # get_certificate BOOTSTRAP_KUBECONFIG KUBECONFIG CERT_DIR: a kubelet's TLS bootstrap.
 get_certificate() {
