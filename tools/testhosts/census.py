@@ -45,7 +45,7 @@ _RUNTIME = ("/var/lib/containerd", "/run/containerd", "/var/lib/k0s/containerd")
 _BOOTSTRAP_DATA = ("/run/cluster-api", "/run/kubeadm", "/run/fivespot-delivery", "/usr/local/bin/k0s")
 _NETWORK_PLUGIN = ("/etc/cni/net.d", "/opt/cni/bin", "/var/lib/cni")
 _SYSTEM = ("/var/log/journal", "/run/log", "/run/xtables.lock", "/run/sshd.pid", "/run/cgroups", "/run/boot_id")
-"""Its logs, the lock of iptables, sshd's process id, and what stands in for the cgroups and the boot id on a test host."""
+"""Its logs, the lock of iptables, sshd's process id, and a test host's stand-ins for cgroups and the boot id."""
 _RUNNING_SERVICES = ("/run/*systemd/units/invocation:*",)
 """systemd's links for the services that run at the moment, which come and go."""
 # These may also be gone, because each join replaces those of the lending before it.
