@@ -10,7 +10,8 @@ from collections.abc import Mapping
 from datetime import datetime
 from typing import Any, NamedTuple
 
-from fivespot.lending.status import items_at, mapping_at, read_instant, text_at, value_at
+from fivespot.api.parts import read_instant
+from fivespot.lending.status import items_at, mapping_at, text_at, value_at
 from fivespot.schedule import ScheduleError, evaluate, read_schedule
 
 

@@ -10,9 +10,9 @@ from typing import Any, Final
 import msgspec
 
 from fivespot.api import names
+from fivespot.api.parts import read_instant
 from fivespot.contract import clean
 from fivespot.lending.cluster_conditions import REQUIREMENTS, UnmetCondition
-from fivespot.lending.status import read_instant
 from fivespot.runtime.errors import ProtocolError
 from fivespot.runtime.objects import GroupKind, Head, KindState, Object, Projection, encode_exact, group_of
 from fivespot.schedule.durations import whole_seconds

@@ -47,12 +47,13 @@ from typing import Final
 import msgspec
 
 from fivespot.api import ConditionType
+from fivespot.api.parts import read_instant
 from fivespot.contract import EffectiveVerdict, Resolution, Resolved, Unreadable, Unresolved
 from fivespot.contract.handback import Handback, announced_close
 from fivespot.runtime.objects import replace
 
 from .controls import Want
-from .status import Status, read_instant
+from .status import Status
 
 SLACK: Final = timedelta(seconds=30)
 """A difference between two instants that is not worth a request: Cluster API looks at a drain every 20 seconds."""

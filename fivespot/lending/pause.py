@@ -13,9 +13,9 @@ from typing import Final
 import msgspec
 
 from fivespot.api import names
+from fivespot.api.parts import read_instant
 from fivespot.contract import clean
 from fivespot.contract.quoting import as_typed
-from fivespot.lending.status import read_instant
 from fivespot.runtime.objects import UNDECODABLE, rfc3339
 
 TEXT_BYTES: Final = 256

@@ -10,9 +10,10 @@ from datetime import datetime
 from typing import TYPE_CHECKING, Any, NamedTuple, Self
 
 from fivespot.api.names import SizeCause
+from fivespot.api.parts import read_instant
 from fivespot.contract import Reference
 
-from .status import read_instant, text_at, value_at
+from .status import text_at, value_at
 
 if TYPE_CHECKING:
     # The daily commands read a size, and start faster without pydantic.

@@ -10,9 +10,10 @@ from datetime import datetime, timedelta
 from typing import Final, NamedTuple
 
 from fivespot.api import names
+from fivespot.api.parts import read_instant
 from fivespot.lending.health import REPORT_TIMEOUT
 from fivespot.lending.inputs import last_edit
-from fivespot.lending.status import read_instant, value_at
+from fivespot.lending.status import value_at
 from fivespot.runtime import Client, FivespotError, Key, Object
 from fivespot.runtime.resources import LEASES
 

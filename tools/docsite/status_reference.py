@@ -89,7 +89,7 @@ def written_names() -> dict[str, dict[str, str]]:
         "ScheduledCapacity": [
             "controllers/scheduledcapacity/*.py",
             "contract/resolution.py",
-            "contract/verdict_status.py",
+            "lending/verdict_status.py",
         ],
         _ANY_SCHEDULE: ["providers/*.py", "providers/sdk/*.py", "verdicts/*.py"],
     }

@@ -10,11 +10,11 @@ from dataclasses import dataclass
 from datetime import datetime, timedelta
 from typing import Final, Literal, NamedTuple
 
+from fivespot.api.parts import read_instant
 from fivespot.contract.quoting import INSTANT, QUOTATION
 from fivespot.lending.causes import CauseKeys
 from fivespot.lending.owner_words import owner_words
 from fivespot.lending.problems import Code
-from fivespot.lending.status import read_instant
 from fivespot.schedule import Zone
 from fivespot.schedule.intervals import seconds_of
 

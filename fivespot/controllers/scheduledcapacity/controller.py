@@ -16,9 +16,9 @@ from fivespot.api.scheduledcapacity import SCHEDULED_CAPACITIES, ScheduledCapaci
 from fivespot.contract import DUE_PATIENCE, UNREADABLE_PATIENCE, Resolution, Resolved, Unreadable, due_wait
 from fivespot.contract.late import READY_TIMEOUT, late_reason
 from fivespot.contract.provider import strict_instant
-from fivespot.contract.verdict_status import resolved_condition
 from fivespot.controllers.scheduledmachine import Restrictions
 from fivespot.history.replica_time import Replicas, read_replica_time
+from fivespot.lending.verdict_status import resolved_condition
 from fivespot.runtime import (
     DONE,
     ApiError,

@@ -16,7 +16,6 @@ from fivespot.api.scheduledcapacity import SCHEDULED_CAPACITIES, ScheduledCapaci
 from fivespot.contract import EffectiveVerdict, Reference, Resolution, effective_verdict
 from fivespot.contract.late import READY_TIMEOUT
 from fivespot.contract.provider import strict_instant
-from fivespot.contract.verdict_status import last_verdict
 from fivespot.lending.controls import STOP, ControlDecision, Want
 from fivespot.lending.inputs import (
     ExternalControls,
@@ -25,6 +24,8 @@ from fivespot.lending.inputs import (
     evaluate_controls,
 )
 from fivespot.lending.pool_size import Size, Sizes, WantedSize, raised, read_size
+from fivespot.lending.status import read_status
+from fivespot.lending.verdict_status import last_verdict
 from fivespot.runtime import Head, find_condition
 
 from .overrides import Overridden, overridden
@@ -143,7 +144,7 @@ def decide(snapshot: Snapshot) -> Plan:
     """Return the plan for one ScheduledCapacity at the instant of its snapshot."""
     spec, target = snapshot.spec, snapshot.target
     verdict = effective_verdict(
-        snapshot.resolution, last_verdict(snapshot.stored.get("spotSchedule")), snapshot.reference
+        snapshot.resolution, last_verdict(read_status(snapshot.stored).spot_schedule), snapshot.reference
     )
     overrides = overridden(spec, snapshot.stored.get("overrides"), snapshot.resolution, verdict, snapshot.now)
     peaks = peak_states(Sizes.of(spec).peaks, snapshot.peaks, snapshot.stored.get("peaks"))

@@ -9,12 +9,14 @@ from collections.abc import Iterable, Sequence
 from datetime import datetime
 from typing import Any, NamedTuple
 
+from fivespot.api.machine_status import SpotScheduleStatus
 from fivespot.api.names import CapacityCondition, CapacityReason
+from fivespot.api.parts import read_part
 from fivespot.contract import RESOLVED, EffectiveVerdict, Resolution, Resolved, effective_verdict
-from fivespot.contract.verdict_status import last_verdict, resolved_condition, shown_verdict
 from fivespot.history.windows import announced_change
 from fivespot.lending.health import REPORT_TIMEOUT
 from fivespot.lending.pool_size import PeakSize
+from fivespot.lending.verdict_status import last_verdict, resolved_condition, shown_verdict
 from fivespot.runtime import Condition
 from fivespot.runtime.objects import rfc3339
 
@@ -42,12 +44,13 @@ class PeakState(NamedTuple):
         return not self.verdict.known or not self.verdict.may_begin or self.reading.due_wait > 0
 
     def to_status(self) -> dict[str, Any]:
-        return shown_verdict(self.reading.resolution, self.verdict, self.peak.schedule)
+        return shown_verdict(self.reading.resolution, self.verdict, self.peak.schedule).to_json()
 
 
 def peak_states(peaks: Sequence[PeakSize], readings: Sequence[PeakReading], stored: object) -> tuple[PeakState, ...]:
     """Combine the readings with the verdicts that ``status.peaks`` holds. An edit may have reordered the peaks."""
-    verdicts = filter(None, map(last_verdict, stored if isinstance(stored, list) else ()))
+    shown = (read_part(SpotScheduleStatus, each) for each in (stored if isinstance(stored, list) else ()))
+    verdicts = filter(None, map(last_verdict, shown))
     held = {each.reference: each for each in verdicts}
     return tuple(
         PeakState(peak, reading, effective_verdict(reading.resolution, held.get(peak.schedule), peak.schedule))

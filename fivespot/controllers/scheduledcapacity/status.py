@@ -10,9 +10,9 @@ from fivespot.api import ConditionType, Reason
 from fivespot.api.names import CapacityCondition, CapacityPhase, CapacityReason, SizeCause
 from fivespot.contract import RESOLVED, clean
 from fivespot.contract.late import NOT_READY_IN_TIME
-from fivespot.contract.verdict_status import resolved_condition, shown_verdict
 from fivespot.lending.controls import Want
 from fivespot.lending.pool_size import read_size
+from fivespot.lending.verdict_status import resolved_condition, shown_verdict
 from fivespot.runtime import Condition, Head, find_condition, set_conditions
 from fivespot.runtime.objects import rfc3339
 from fivespot.runtime.telemetry import EventNote
@@ -72,7 +72,7 @@ def build_status(snapshot: Snapshot, plan: Plan, times: Timeliness, created_uid:
         "handbackDeadline": rfc3339(times.deadline) if times.deadline and not plan.up else None,
         "startRequestedTime": times.requested and rfc3339(times.requested),
         "observedGeneration": snapshot.head.generation,
-        "spotSchedule": shown_verdict(snapshot.resolution, plan.verdict, snapshot.reference),
+        "spotSchedule": shown_verdict(snapshot.resolution, plan.verdict, snapshot.reference).to_json(),
         "conditions": set_conditions(
             snapshot.stored.get("conditions"),
             conditions,

@@ -7,9 +7,9 @@ from functools import partial
 from typing import Final
 
 from fivespot.api import names
+from fivespot.api.parts import read_instant
 from fivespot.lending.cluster_api import Known
 from fivespot.lending.kinds import SCHEDULED_MACHINES
-from fivespot.lending.status import read_instant
 from fivespot.runtime import (
     DONE,
     FivespotError,

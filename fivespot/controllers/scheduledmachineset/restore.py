@@ -11,8 +11,9 @@ from datetime import datetime, timedelta
 from typing import Final
 
 from fivespot.api import Reason, names
+from fivespot.api.parts import read_instant
 from fivespot.controllers.scheduledmachine import Timings
-from fivespot.lending.status import Status, read_instant
+from fivespot.lending.status import Status
 from fivespot.runtime.objects import Head
 
 _WAIT: Final = timedelta(seconds=Timings().restore_wait)

@@ -16,8 +16,8 @@ from typing import Final
 import msgspec
 
 from fivespot.api import Reason, names
+from fivespot.api.parts import read_instant
 from fivespot.controllers.policies import BINDINGS, POLICIES, unbound_reason
-from fivespot.lending.status import read_instant
 from fivespot.runtime import FivespotError, ForbiddenError, Head, Key, ManagerContext, NotFoundError, Object, Resource
 from fivespot.runtime.errors import NotServedError
 

@@ -12,11 +12,11 @@ from datetime import datetime
 from typing import Any, Final
 
 from fivespot.api import ConditionType
+from fivespot.api.parts import read_instant
 from fivespot.contract import agent, clean
 from fivespot.contract.agent import AgentSettings
 from fivespot.contract.reclaim import Emergency
 from fivespot.lending.pause import TEXT_BYTES
-from fivespot.lending.status import read_instant
 from fivespot.runtime import Condition, Head
 
 from .view import WorkloadView

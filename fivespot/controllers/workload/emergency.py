@@ -18,11 +18,11 @@ from datetime import datetime
 from typing import Final
 
 from fivespot.api import ConditionType, names
+from fivespot.api.parts import read_instant
 from fivespot.contract import agent
 from fivespot.contract.reclaim import ANNOTATION_EMERGENCY, EMERGENCY_DRAIN, Emergency, read_emergency
 from fivespot.lending.cluster_api import MachineView
 from fivespot.lending.kinds import SCHEDULED_MACHINES
-from fivespot.lending.status import read_instant
 from fivespot.runtime import (
     DONE,
     AlreadyExistsError,

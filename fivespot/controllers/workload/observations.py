@@ -12,8 +12,8 @@ import math
 from datetime import datetime
 from typing import Final, NamedTuple
 
+from fivespot.api.parts import read_instant
 from fivespot.contract import agent
-from fivespot.lending.status import read_instant
 from fivespot.runtime import Head
 
 HEARTBEAT_TIMEOUT: Final = 2.5 * agent.HEARTBEAT

@@ -8,10 +8,10 @@ from typing import Final, Literal, TypeAlias
 
 import msgspec
 
+from fivespot.api.parts import read_instant
 from fivespot.contract import clean
 from fivespot.lending.owners import Owners
 from fivespot.lending.problems import Code, Problem
-from fivespot.lending.status import read_instant
 from fivespot.views.plain_words import plain
 from fivespot.views.server import Word
 from fivespot.views.urgency import urgency_of

@@ -205,7 +205,7 @@ def _end_cut_off(lending: Lending, reason: str = "") -> None:
     lending.expect_host_to_act_alone()
     lending.await_deadline()
     lending.expect_not_confirmed()
-    assert reason in ("", lending.status.condition("HostVacated").reason), lending.status.unconfirmed
+    assert reason in ("", lending.status.condition("HostVacated").reason), lending.status.unconfirmed_handbacks
     assert lending.host_says_free(), "`fivespot-host status` fails on a host that is free"
     lending.host.reconnect()
     lending.next_night()

@@ -41,7 +41,7 @@ def stays_cut_off(lending: Lending, outage: Outage) -> None:
     lending.expect_host_to_act_alone()
     lending.await_deadline()
     lending.expect_not_confirmed()
-    assert lending.status.condition("HostVacated").reason == "HostSilent", lending.status.unconfirmed
+    assert lending.status.condition("HostVacated").reason == "HostSilent", lending.status.unconfirmed_handbacks
     lending.host.reconnect()
     lending.next_night()
 
@@ -95,7 +95,7 @@ def _replace_while_cut_off(lending: Lending, outage: Outage, *, drain_in: float 
     assert "replacements" not in lending.status.raw, "the outage of the API server has replaced a Machine"
     lending.until(lambda: _machine_uid(lending) not in (None, first), "the Machine is replaced")
     lending.findings.append(f"replaced {time.time() - cut_off:.0f} s after it was cut off")
-    assert lending.status.condition("HostVacated").reason == "HostSilent", lending.status.unconfirmed
+    assert lending.status.condition("HostVacated").reason == "HostSilent", lending.status.unconfirmed_handbacks
 
 
 def _machine_uid(lending: Lending) -> str | None:

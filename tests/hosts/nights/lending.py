@@ -16,7 +16,7 @@ from datetime import UTC, datetime
 from fivespot.api import names
 from fivespot.lending.health import health_of
 from fivespot.lending.problems import Code
-from fivespot.lending.status import Status
+from fivespot.lending.status import Status, read_status
 from fivespot.runtime import Object
 from harness import wait
 from hosts.real_hosts import SWITCH
@@ -144,7 +144,7 @@ class Lending:
 
     @property
     def status(self) -> Status:
-        return Status(self._stored().get("status", {}))
+        return read_status(self._stored().get("status", {}))
 
     def row(self):
         """Return the row from which the owner's page is drawn. It says "Yours" if ``back`` is true."""
@@ -166,7 +166,7 @@ class Lending:
 
     def _cluster_says_free(self) -> bool:
         stored = self._stored()
-        status = Status(stored.get("status", {}))
+        status = read_status(stored.get("status", {}))
         health = health_of(status, stored["metadata"]["generation"])
         return health.back or status.condition("HostVacated").status == "True"
 

@@ -4,7 +4,7 @@ import pytest
 
 from fivespot.history.record import read_history
 from fivespot.lending.kinds import SCHEDULED_MACHINES
-from fivespot.lending.status import Status
+from fivespot.lending.status import read_status
 from fivespot.runtime.objects import rfc3339
 from system.cli.lab import march
 
@@ -12,7 +12,7 @@ pytestmark = pytest.mark.contract("B12.8")
 
 
 def status_of(lab):
-    return Status(lab.rig.of(SCHEDULED_MACHINES, "lab-1").status)
+    return read_status(lab.rig.of(SCHEDULED_MACHINES, "lab-1").status)
 
 
 @pytest.mark.long(in_ci=[0])

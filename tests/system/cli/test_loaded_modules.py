@@ -22,7 +22,7 @@ from fivespot.api import names
 from fivespot.apiserver import ApiRequest, ApiServer, HttpListener, kubeconfig, write_kubeconfig
 from fivespot.cli.shared.crd_manifests import definitions
 from fivespot.lending.kinds import SCHEDULED_MACHINES
-from fivespot.lending.status import Status
+from fivespot.lending.status import read_status
 from fivespot.runtime import Key, merge_patch
 from fivespot.testing.system import EmbeddedSystem
 from support.busy_machine import HANG_SECONDS
@@ -157,7 +157,7 @@ def established(definition: dict[str, Any]) -> bool:
 
 
 def launchable(machine: dict[str, Any]) -> bool:
-    return Status(machine.get("status")).condition("Launchable").is_true
+    return read_status(machine.get("status")).condition("Launchable").is_true
 
 
 def test_the_image_has_no_library_that_another_one_would_import() -> None:

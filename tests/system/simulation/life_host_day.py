@@ -14,7 +14,7 @@ from random import Random
 
 from fivespot.history.record import read_history
 from fivespot.lending.health import health_of
-from fivespot.lending.status import Status
+from fivespot.lending.status import read_status
 from fivespot.testing.system import EmbeddedSystem
 from support.health_check import health_check
 
@@ -167,7 +167,7 @@ class HostDay(LifeDay):
             history.record(self._now, claims)
 
     def _read_claims(self, obj):
-        status = Status(obj.get("status") or {})
+        status = read_status(obj.get("status") or {})
         history = read_history(status.raw.get("history"))
         months = () if history is None else history.totals(self._cluster.clock.now()).values()
         return Claims(

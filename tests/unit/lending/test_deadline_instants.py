@@ -16,7 +16,7 @@ from fivespot.lending.deadline import (
     planned_deadline,
     reported_deadline,
 )
-from fivespot.lending.status import Status
+from fivespot.lending.status import read_status
 from fivespot.runtime.objects import replace
 
 MINUTE = timedelta(minutes=1)
@@ -193,7 +193,7 @@ def reported(want=Want.ACTIVE, resolved="True", **fields):
     times = {"handbackStart": "06:47:00", "handbackClose": "07:00:00", "handbackDeadline": "07:10:00"} | fields
     status = {name: f"2026-03-03T{time}Z" for name, time in times.items() if time}
     conditions = [{"type": "Scheduled", "reason": want}, {"type": "SpotScheduleResolved", "status": resolved}]
-    return reported_deadline(Status(status | {"conditions": conditions}))
+    return reported_deadline(read_status(status | {"conditions": conditions}))
 
 
 @pytest.mark.contract("B11.1")

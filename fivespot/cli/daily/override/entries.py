@@ -8,8 +8,9 @@ from datetime import datetime
 from typing import Any, Final
 
 from fivespot.api.overrides import MAX_OVERRIDES
+from fivespot.api.parts import read_instant
 from fivespot.cli.shared.override_manager import FIELD_MANAGER
-from fivespot.lending.status import items_at, read_instant, text_at, value_at
+from fivespot.lending.status import items_at, text_at, value_at
 from fivespot.providers.sdk import Override
 from fivespot.runtime import Client, ConfigError, ConflictError, InvalidError, NotFoundError, json_patch
 from fivespot.runtime.errors import BadRequestError

@@ -8,9 +8,9 @@ from datetime import datetime, timedelta
 from typing import Final, NamedTuple
 
 from fivespot.api import names
+from fivespot.api.parts import read_instant
 from fivespot.cli.shared.cluster.session import Session
 from fivespot.contract import clean
-from fivespot.lending.status import read_instant
 from fivespot.runtime import Key, NotFoundError
 from fivespot.runtime.manager.candidacy import LEASES
 from fivespot.runtime.manager.clock_skew import SKEW_LIMIT

@@ -5,9 +5,9 @@ from __future__ import annotations
 from contextlib import suppress
 
 from fivespot.api import names
+from fivespot.api.parts import read_instant
 from fivespot.cli.shared.cluster.kinds import MACHINE, SCHEDULED_MACHINE
 from fivespot.cli.shared.cluster.rehearsals import find_rehearsals
-from fivespot.lending.status import read_instant
 from fivespot.runtime import ApiError, GroupKind, Head, Key, NotFoundError, Resource, Selector
 from fivespot.runtime.objects import Exists
 from fivespot.views.checks.findings import Cause, CheckResult

@@ -7,8 +7,8 @@ from datetime import datetime
 from typing import Final, NamedTuple
 
 from fivespot.api import names
+from fivespot.api.parts import read_instant
 from fivespot.lending.kinds import SCHEDULED_MACHINES
-from fivespot.lending.status import read_instant
 from fivespot.providers.manual.provider import MANUAL_SCHEDULES
 from fivespot.runtime import ForbiddenError, Head, Resource, Selector
 from fivespot.runtime.errors import NotServedError

@@ -13,7 +13,7 @@ from fivespot.api import names
 from fivespot.contract.reclaim import Reclaim
 from fivespot.lending.server_view import ServerBinding, Servers, binding_of, read_binding
 from fivespot.lending.servers import read_server
-from fivespot.lending.status import value_at
+from fivespot.lending.status import read_status
 from fivespot.runtime import ApiError, ForbiddenError, Key, Object
 from fivespot.runtime.objects import replace
 from fivespot.views.siblings import reports_handback
@@ -61,7 +61,7 @@ async def lent_servers(session: Session, namespace: str) -> tuple[Servers, dict[
     with suppress(ApiError):
         for obj in await session.objects(SCHEDULED_MACHINE.resource, namespace):
             owners[obj.key], body = obj, obj.decode(truncate=True)
-            if value_at(body, "status", "machineRef"):
+            if read_status(body.get("status")).has_machine:
                 binding = read_binding(obj.head, body)
                 servers.put(replace(binding, machine_server=binding.server))
     with suppress(ApiError):

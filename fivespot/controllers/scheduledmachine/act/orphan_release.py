@@ -12,8 +12,8 @@ from typing import Final
 import structlog
 
 from fivespot.api import names
+from fivespot.api.parts import read_instant
 from fivespot.lending.servers import server_of
-from fivespot.lending.status import read_instant
 from fivespot.runtime import Head, Key, ManagerContext, Resource
 
 from ..decide.children import build_machine_for_orphan

@@ -14,10 +14,10 @@ from typing import Final
 import structlog
 
 from fivespot.api import names
+from fivespot.api.parts import read_instant
 from fivespot.lending.cluster_api import CLUSTER_KIND, MACHINE_KIND, read_cluster
 from fivespot.lending.kinds import SCHEDULED_MACHINES
 from fivespot.lending.pause import pause_in_force
-from fivespot.lending.status import read_instant
 from fivespot.runtime import (
     ApiError,
     Client,

@@ -5,10 +5,10 @@ from __future__ import annotations
 from datetime import timedelta
 
 from fivespot.api import Reason, names
+from fivespot.api.parts import read_instant
 from fivespot.contract import EffectiveVerdict
 from fivespot.lending.cluster_api import Known, MachineView
 from fivespot.lending.controls import Want
-from fivespot.lending.status import read_instant
 from fivespot.runtime.objects import replace, rfc3339
 from fivespot.runtime.telemetry import EventNote
 

@@ -10,11 +10,11 @@ from datetime import UTC, datetime
 from typing import Final, NamedTuple
 
 from fivespot.api import names
+from fivespot.api.parts import read_instant
 from fivespot.contract.countdown import countdown
 from fivespot.lending.cluster_api import Known, MachineView
 from fivespot.lending.controls import HOLD, Want
 from fivespot.lending.deadline import SLACK
-from fivespot.lending.status import read_instant
 
 from ..observe.instants import whole_second
 from ..observe.snapshot import Snapshot

@@ -11,12 +11,12 @@ from __future__ import annotations
 from datetime import datetime, timedelta
 
 from fivespot.api import Phase, Reason
+from fivespot.api.parts import read_instant
 from fivespot.contract import EffectiveVerdict, Unresolved
 from fivespot.contract.reclaim import EMERGENCY_DRAIN
 from fivespot.lending.cluster_api import Known, MachineView
 from fivespot.lending.controls import CAUSES, Drain, Want
 from fivespot.lending.deadline import DeadlineCause
-from fivespot.lending.status import read_instant
 from fivespot.runtime.objects import replace, rfc3339
 from fivespot.runtime.telemetry import EventNote
 

@@ -7,12 +7,12 @@ from datetime import datetime
 from typing import Final
 
 from fivespot.api import names
+from fivespot.api.parts import read_instant
 from fivespot.contract.durations import length_of_seconds
 from fivespot.contract.reclaim import EMERGENCY_DRAIN
 from fivespot.lending.cluster_api import EXCLUDE_DRAIN, EXCLUDE_VOLUMES, MachineView
 from fivespot.lending.controls import CAUSES, Drain, Want
 from fivespot.lending.deadline import SLACK
-from fivespot.lending.status import read_instant
 
 from ..observe.snapshot import Snapshot
 from .common_plans import unprepared

@@ -17,13 +17,13 @@ from datetime import datetime, timedelta
 from typing import Final
 
 from fivespot.api import names
+from fivespot.api.parts import read_instant
 from fivespot.contract.guard import RECEIPT_WAIT, STOP_NOW, time_label
 from fivespot.lending.cluster_api import MachineView
 from fivespot.lending.controls import Drain, Want
 from fivespot.lending.deadline import DeadlineState, booking_terms
 from fivespot.lending.guard_marks import sent_time
 from fivespot.lending.guard_stop_time import guard_stop_time
-from fivespot.lending.status import read_instant
 from fivespot.runtime.objects import replace, rfc3339
 
 from ..observe.instants import whole_second

@@ -11,12 +11,12 @@ from datetime import datetime
 from typing import Final
 
 from fivespot.api import Phase, Reason, names
+from fivespot.api.parts import read_instant
 from fivespot.contract.reclaim import Reclaim
 from fivespot.lending.bookings import MAX_RECLAIMS
 from fivespot.lending.cluster_api import Known
 from fivespot.lending.controls import CAUSES, Want
 from fivespot.lending.former_names import SUCCESSOR_WAIT, may_be_listed, unexpired_reclaims
-from fivespot.lending.status import read_instant
 from fivespot.runtime.objects import replace, rfc3339
 from fivespot.runtime.telemetry import EventNote
 

@@ -10,9 +10,9 @@ from __future__ import annotations
 from datetime import timedelta
 
 from fivespot.api import Reason
+from fivespot.api.parts import read_instant
 from fivespot.lending.child_kinds import BACK_OFF
 from fivespot.lending.cluster_api import Known, MachineView
-from fivespot.lending.status import read_instant
 from fivespot.runtime.objects import replace
 
 from ..observe.snapshot import Child, ChildRole, Snapshot

@@ -9,12 +9,12 @@ import json
 from datetime import datetime, timedelta
 
 from fivespot.api import Phase, Reason, names
+from fivespot.api.parts import read_instant
 from fivespot.contract.guard import CLEAN_UP_ADVICE, CLEAN_UP_COMMAND
 from fivespot.guard import REFUSALS
 from fivespot.lending.child_kinds import BACK_OFF, KUBEADM_CONFIG, REMOTE_FINALIZER
 from fivespot.lending.cluster_api import Known, MachineView
 from fivespot.lending.join_errors import REFUSED, read_join_error
-from fivespot.lending.status import read_instant
 from fivespot.runtime.objects import replace
 from fivespot.runtime.telemetry import EventNote
 

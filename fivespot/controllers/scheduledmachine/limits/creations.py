@@ -10,7 +10,7 @@ from datetime import timedelta
 from typing import Final
 
 from fivespot.api import Reason, names
-from fivespot.lending.status import read_instant
+from fivespot.api.parts import read_instant
 
 from ..observe.record import Attempt, Record
 from ..observe.snapshot import CreationDelay, Snapshot

@@ -5,8 +5,8 @@ from __future__ import annotations
 from datetime import datetime
 from typing import Final
 
+from fivespot.api.parts import read_instant
 from fivespot.lending.cluster_api import Known
-from fivespot.lending.status import read_instant
 from fivespot.runtime import Metrics, Records
 
 from ..observe.record import Record, Transition

@@ -100,7 +100,7 @@ async def test_each_unconfirmed_hand_back_is_told_and_ends_by_itself(tmp_path):
         await night.until(35)
         night.hosts[SPARE].fail("cut off")
         await night.until(52)
-        night.rig.annotate({names.ANNOTATION_CONFIRMED: night.status.unconfirmed[0].machine_uid})
+        night.rig.annotate({names.ANNOTATION_CONFIRMED: night.status.unconfirmed_handbacks[0].machine_uid})
         await night.until(56)
         for recipient in ("chat", OWNER):
             named = [
@@ -171,7 +171,7 @@ async def test_joins_that_break_off_are_told_once_and_hide_no_later_lending(tmp_
         await night.until(122)
         assert post.counts() == EVERYBODY_ONCE
         assert "status 7" in post.inboxes["chat"][0].body
-        assert [each.join_broke_off for each in night.status.unconfirmed] == [True]
+        assert [each.join_broke_off for each in night.status.unconfirmed_handbacks] == [True]
         assert night.returns == {"on time": 1, "not confirmed": 4}
 
         del night.host.join

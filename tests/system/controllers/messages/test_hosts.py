@@ -131,7 +131,7 @@ async def test_a_former_address_is_not_back_while_another_machine_is_on_it(tmp_p
         night.lend("desk", (22, 40), guard=False)
         await night.until(30)
         assert night.host.running
-        assert not night.status.unconfirmed
+        assert not night.status.unconfirmed_handbacks
         assert post.titles(OWNER) == ["Your server web is not confirmed as back"]
         await night.until(43)
         assert not night.host.running
@@ -143,7 +143,7 @@ async def test_a_confirmation_does_not_make_a_former_address_back_that_is_lent_a
     async with lent_with_messages(tmp_path, guard=False) as (night, post):
         night.host.fail("cut off")
         await night.until(21)
-        [handback] = night.status.unconfirmed
+        [handback] = night.status.unconfirmed_handbacks
         night.rig.edit(enabled=False, infrastructureSpec={"spec": {"address": "spare.example"}})
         night.host.recover()
         night.lend("desk", (22, 40), guard=False)

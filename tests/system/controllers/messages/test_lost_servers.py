@@ -48,11 +48,11 @@ async def test_it_is_told_after_three_days_and_neither_the_close_nor_a_confirmat
         assert post.counts() == {"chat": 1}
         assert "check that" in post.inboxes["chat"][0].body
         await night.until(5 * DAY)
-        [handback] = night.status.unconfirmed
+        [handback] = night.status.unconfirmed_handbacks
         night.rig.annotate({names.ANNOTATION_CONFIRMED: handback.machine_uid})
         night.host.recover()
         await night.until(6 * DAY - 1)
-        assert (night.status.unconfirmed, post.counts()) == ((), {"chat": 1})
+        assert (night.status.unconfirmed_handbacks, post.counts()) == ((), {"chat": 1})
         await night.until(6 * DAY + 5 * HOUR)
         assert post.counts() == {"chat": 2}
 

@@ -204,7 +204,7 @@ async def test_the_unconfirmed_handback_of_a_pools_server_names_it_and_outlasts_
         night.rig.edit(infrastructureSpec={"spec": {"create": None}})
         await night.until(33)
         assert night.rig.is_up
-        assert [each.provider_id for each in night.status.unconfirmed] == [f"remote-machine://{ADDRESS}:22"]
+        assert [each.provider_id for each in night.status.unconfirmed_handbacks] == [f"remote-machine://{ADDRESS}:22"]
 
 
 @pytest.mark.contract("B18.10", "B18.12")
@@ -306,7 +306,7 @@ async def test_a_close_without_notice_leaves_the_shortest_grace_and_min_drain():
         night.start_endless_job()
         night.move_close(2)
         await night.until(3.2)
-        assert night.guard_stop_time == night.status.shutdown_requested + timedelta(minutes=3)
+        assert night.guard_stop_time == night.status.shutdown_requested_time + timedelta(minutes=3)
         await night.until(5.99)
         assert night.host.running
 

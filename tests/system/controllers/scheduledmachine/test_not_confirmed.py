@@ -108,7 +108,7 @@ async def test_a_confirmation_covers_one_machine_and_leaves_the_record():
         night.host.fail("cut off")
         night.rig.annotate({names.ANNOTATION_CONFIRMED: "true"})
         await night.until(21)
-        (handback,) = night.status.unconfirmed
+        (handback,) = night.status.unconfirmed_handbacks
         night.rig.annotate({names.ANNOTATION_CONFIRMED: handback.machine_uid})
         await night.until(22)
         assert night.vacated is None

@@ -10,7 +10,7 @@ import pytest
 
 from fivespot.api import names
 from fivespot.lending.kinds import SCHEDULED_MACHINES
-from fivespot.lending.status import Status
+from fivespot.lending.status import read_status
 from fivespot.testing.cluster import EmbeddedCluster
 from fivespot.testing.system import EmbeddedSystem
 from fivespot.testing.virtual_time import run_virtual
@@ -94,7 +94,7 @@ def test_so_does_taking_them_from_the_address_one_by_one(remove, with_ids, label
 async def test_a_host_learns_at_once_that_the_crowd_at_its_address_has_become_one_rival_and_then_none(remove):
     async def launchable():
         await asyncio.sleep(1)
-        return Status((await client.get(SCHEDULED_MACHINES, last.key)).decode()["status"]).condition("Launchable")
+        return read_status((await client.get(SCHEDULED_MACHINES, last.key)).decode()["status"]).condition("Launchable")
 
     async with gateway() as system:
         await system.sleep_until(180)

@@ -7,11 +7,12 @@ from datetime import timedelta
 from typing import Final
 
 from fivespot.api import Reason, names
+from fivespot.api.parts import read_instant
 from fivespot.cli.setup.doctor.installation import Installation
 from fivespot.cli.shared.existing_cluster.endpoint import endpoint_of
 from fivespot.cli.shared.existing_cluster.objects import CLUSTERS
 from fivespot.controllers.scheduledmachine import kinds_of
-from fivespot.lending.status import read_instant, text_at
+from fivespot.lending.status import text_at
 from fivespot.runtime import ForbiddenError, Key
 from fivespot.views.checks.findings import CheckResult, Severity
 from fivespot.views.wording import count

@@ -15,6 +15,7 @@ from fivespot.controllers.scheduledmachine.report.history import HistoryCounters
 from fivespot.history.outcomes import Totals
 from fivespot.history.record import read_history
 from fivespot.lending.kinds import SCHEDULED_MACHINES
+from fivespot.lending.status import read_status
 from fivespot.runtime import Metrics
 from fivespot.runtime.objects import replace
 from fivespot.testing.faults import Fail, Reset, Rule
@@ -34,6 +35,10 @@ from unit.controllers.scheduledmachine.build import (
 from unit.controllers.scheduledmachine.decide.deadlines import minute
 
 STATUS = "scheduledmachines/status"
+
+
+def with_history_of(s, plan, times, status):
+    return with_history(s, plan, times, status, read_status(status))
 
 
 def recorded(rig) -> Totals:
@@ -146,7 +151,7 @@ CLOSED = decide(snapshot(DOWN))
     ],
 )
 def test_a_teardown_runs_while_anything_is_being_removed_and_not_drained(named, changes, teardown) -> None:
-    status = with_history(snapshot(DOWN), replace(CLOSED, **changes), Timeliness(), {named: {}})
+    status = with_history_of(snapshot(DOWN), replace(CLOSED, **changes), Timeliness(), {named: {"name": "a"}})
     assert read_history(status["history"]).current.teardown == teardown
 
 
@@ -160,9 +165,9 @@ def test_a_teardown_runs_while_anything_is_being_removed_and_not_drained(named, 
     ],
 )
 def test_a_finished_hand_back_is_judged_by_the_stored_status(more, found, late, teardown) -> None:
-    going = with_history(snapshot(DOWN), CLOSED, Timeliness(), {"machineRef": machine_ref(), **more})
+    going = with_history_of(snapshot(DOWN), CLOSED, Timeliness(), {"machineRef": machine_ref(), **more})
     s = snapshot(DOWN, stored=stored_status(going), now=minute(1))
-    status = with_history(s, replace(CLOSED, machine=found), Timeliness(), {"machineRef": {}} if found else {})
+    status = with_history_of(s, replace(CLOSED, machine=found), Timeliness(), {"machineRef": {}} if found else {})
     [totals] = read_history(status["history"]).totals(s.now).values()
     assert (totals.handbacks, totals.late_handbacks, totals.longest_teardown) == (1, late, teardown)
 
@@ -172,7 +177,7 @@ def test_a_first_history_written_while_unconfirmed_counts_once_unless_it_replace
     found, activations
 ) -> None:
     metrics, record, s = Metrics(process=False), Record(), snapshot(machine=found)
-    counters, status = HistoryCounters(metrics), with_history(s, decide(s), Timeliness(), {})
+    counters, status = HistoryCounters(metrics), with_history_of(s, decide(s), Timeliness(), {})
     written = replace(s, stored=stored_status(status))
     counters.note_uncertain_write(record, s)
     counters.note_uncertain_write(record, written)

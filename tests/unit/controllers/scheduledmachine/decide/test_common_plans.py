@@ -8,6 +8,7 @@ from typing import Any
 import pytest
 
 from fivespot.api import Phase, Reason
+from fivespot.api.machine_status import RefusedRequest
 from fivespot.contract import EffectiveVerdict
 from fivespot.controllers.scheduledmachine.decide.common_plans import (
     child_in,
@@ -27,7 +28,6 @@ from fivespot.controllers.scheduledmachine.decide.common_plans import (
 from fivespot.controllers.scheduledmachine.observe.snapshot import Answers, ChildRole, Question, Snapshot
 from fivespot.lending.cluster_api import Known
 from fivespot.lending.controls import Want
-from fivespot.lending.status import RefusedRequest
 from fivespot.runtime.objects import replace
 from unit.controllers.scheduledmachine.build import (
     BLIND,

@@ -3,6 +3,7 @@
 import pytest
 
 from fivespot.api import Phase, Reason, names
+from fivespot.api.machine_status import Replacements
 from fivespot.contract.reclaim import ANNOTATION_EMERGENCY, ANNOTATION_RECLAIM, Reclaim
 from fivespot.controllers.scheduledmachine.decide.decision import decide, wanted
 from fivespot.controllers.scheduledmachine.decide.down import decide_down, fill_in_message
@@ -10,7 +11,6 @@ from fivespot.controllers.scheduledmachine.decide.plan import DeleteChildren, De
 from fivespot.controllers.scheduledmachine.observe.booking import Booking
 from fivespot.controllers.scheduledmachine.observe.siblings import Siblings, TakenBack
 from fivespot.controllers.scheduledmachine.observe.snapshot import Answers, ChildRole, Question
-from fivespot.controllers.scheduledmachine.observe.stored_status import ReplacementCount
 from fivespot.lending.cluster_api import ClusterApi, Known
 from fivespot.lending.controls import Want
 from fivespot.runtime.objects import replace
@@ -84,7 +84,7 @@ STAGES = {
 @pytest.mark.parametrize("stage", STAGES)
 def test_each_stage_has_its_reason_and_passes_on_the_cause_the_verdict_and_the_count_of_replacements(stage):
     s, reason = STAGES[stage]
-    replaced = ReplacementCount(2, minute(-9), "m-0")
+    replaced = Replacements(2, minute(-9), "m-0")
     s = replace(s, stored=replace(s.stored, replaced=replaced))
     plan = decide_down(s, s.verdict, wanted(s))
     assert (plan.reason, plan.want, plan.verdict, plan.replaced) == (reason, wanted(s), s.verdict, replaced)

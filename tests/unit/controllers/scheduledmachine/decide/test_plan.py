@@ -6,6 +6,7 @@ import msgspec
 import pytest
 
 from fivespot.api import Phase, Reason, names
+from fivespot.api.machine_status import Replacements
 from fivespot.controllers.scheduledmachine.decide.decision import decide
 from fivespot.controllers.scheduledmachine.decide.plan import (
     CreateChildren,
@@ -18,7 +19,6 @@ from fivespot.controllers.scheduledmachine.decide.plan import (
 )
 from fivespot.controllers.scheduledmachine.observe.siblings import Siblings
 from fivespot.controllers.scheduledmachine.observe.snapshot import Answers, ChildRole, ProviderReport, TemplateState
-from fivespot.controllers.scheduledmachine.observe.stored_status import ReplacementCount
 from fivespot.lending.cluster_api import Known
 from fivespot.lending.controls import Want
 from fivespot.runtime.objects import replace
@@ -54,7 +54,7 @@ def fields_in_use(struct):
 def test_a_plan_does_and_claims_nothing_that_it_is_not_told():
     plan = Plan(Want.ACTIVE, snapshot().verdict, Phase.ACTIVE, "Reason", "message")
     assert fields_in_use(plan) == {"want", "verdict", "phase", "reason", "message", "replaced"}
-    assert plan.replaced == ReplacementCount(0, None, "")
+    assert plan.replaced == Replacements(0, None, "")
 
 
 def test_a_step_changes_only_what_it_names_and_has_to_succeed():
@@ -143,7 +143,7 @@ def test_the_plan_for_a_wanted_machine_has_all_that_status_must_keep(changes, ph
     assert (plan.bootstrap, plan.infrastructure) == tuple(
         next((each for each in s.world.children if each.role is role), None) for role in ChildRole
     )
-    assert (plan.replaced, plan.replacement) == (ReplacementCount(2, in_seconds(-300), "m-1"), "")
+    assert (plan.replaced, plan.replacement) == (Replacements(2, in_seconds(-300), "m-1"), "")
 
 
 QUIET = {

@@ -8,12 +8,12 @@ from datetime import timedelta
 import pytest
 
 from fivespot.api import Reason, names
+from fivespot.api.machine_status import Replacements
 from fivespot.controllers.scheduledmachine.decide.decision import decide, wanted
 from fivespot.controllers.scheduledmachine.decide.plan import DeleteMachine, PatchMachine
 from fivespot.controllers.scheduledmachine.observe.booking import Booking
 from fivespot.controllers.scheduledmachine.observe.siblings import Siblings, TakenBack
 from fivespot.controllers.scheduledmachine.observe.snapshot import Answers, Question
-from fivespot.controllers.scheduledmachine.observe.stored_status import ReplacementCount
 from fivespot.lending.cluster_conditions import UnmetCondition
 from fivespot.lending.controls import Want
 from fivespot.lending.guard_marks import SAMPLE_MARK
@@ -172,7 +172,7 @@ def test_the_report_on_a_guarded_join_is_read_in_each_run():
 def test_a_replacement_more_than_a_second_in_the_future_counts_from_now(now, last, counted_from):
     stored = stored_status(replacements={"count": 2, "lastTime": at(seconds=-last), "uid": "m-0"})
     plan = decide(snapshot(now=in_seconds(now), stored=stored))
-    assert plan.replaced == ReplacementCount(2, in_seconds(counted_from), "m-0")
+    assert plan.replaced == Replacements(2, in_seconds(counted_from), "m-0")
 
 
 @pytest.mark.contract("B1.21")

@@ -3,7 +3,8 @@
 import pytest
 
 from fivespot.contract import Display, EffectiveVerdict, HeldVerdict, Reference, Resolved, Unreadable, Unresolved
-from fivespot.contract.verdict_status import last_verdict, resolved_condition, shown_verdict
+from fivespot.lending.status import read_status
+from fivespot.lending.verdict_status import last_verdict, resolved_condition, shown_verdict
 from fivespot.runtime.objects import Condition
 
 HOURS = Reference("Hours", "office")
@@ -15,30 +16,38 @@ NEVER = EffectiveVerdict(False, known=False, fresh=False, may_begin=True)
 MISSING = Unresolved("ProviderNotFound", "gone")
 
 
+def held_in(shown):
+    return last_verdict(read_status({"spotSchedule": shown}).spot_schedule)
+
+
 @pytest.mark.parametrize("active", [True, False])
 def test_a_resolved_schedule_shows_its_verdict_and_its_reference(active):
-    shown = shown_verdict(Resolved(active), EffectiveVerdict(active, known=True, fresh=True, may_begin=True), HOURS)
+    shown = shown_verdict(
+        Resolved(active), EffectiveVerdict(active, known=True, fresh=True, may_begin=True), HOURS
+    ).to_json()
     assert shown == {"resolved": True, "reason": "Resolved", "reference": REFERENCE, "active": active}
-    assert last_verdict(shown) == HeldVerdict(active, HOURS)
+    assert held_in(shown) == HeldVerdict(active, HOURS)
 
 
 @pytest.mark.parametrize(
     ("display", "message"), [(Display("Open"), "Open"), (Display("Open", "all day"), "Open: all day")]
 )
 def test_the_reason_and_the_message_of_a_provider_are_shown_as_the_message(display, message):
-    shown = shown_verdict(Resolved(True, display), FRESH, HOURS)
+    shown = shown_verdict(Resolved(True, display), FRESH, HOURS).to_json()
     assert (shown["reason"], shown["message"]) == ("Resolved", message)
 
 
 def test_the_message_of_a_provider_is_shown_also_without_a_reason():
-    assert shown_verdict(Resolved(True, Display(message="all day")), FRESH, HOURS)["message"].endswith("all day")
+    assert (
+        shown_verdict(Resolved(True, Display(message="all day")), FRESH, HOURS).to_json()["message"].endswith("all day")
+    )
 
 
 @pytest.mark.parametrize("observed", [0, 2])
 def test_the_generation_that_the_provider_has_seen_and_its_last_change_are_shown(observed):
     display = Display(generation=3, observed_generation=observed, last_transition_time=NOON)
     for resolution in (Resolved(True, display), Unresolved("ProviderNotReady", "broken", display)):
-        shown = shown_verdict(resolution, HELD, HOURS)
+        shown = shown_verdict(resolution, HELD, HOURS).to_json()
         assert (shown["providerGeneration"], shown["lastTransitionTime"]) == (observed, NOON)
 
 
@@ -50,24 +59,24 @@ def test_the_generation_that_the_provider_has_seen_and_its_last_change_are_shown
     ],
 )
 def test_a_schedule_without_a_verdict_shows_why_and_the_verdict_that_is_held(resolution, reason):
-    shown = shown_verdict(resolution, HELD, HOURS)
+    shown = shown_verdict(resolution, HELD, HOURS).to_json()
     assert shown == {"resolved": False, "reason": reason, "message": "why", "reference": REFERENCE, "active": True}
 
 
 def test_a_schedule_that_never_gave_a_verdict_is_not_shown_as_inactive():
-    shown = shown_verdict(MISSING, NEVER, HOURS)
+    shown = shown_verdict(MISSING, NEVER, HOURS).to_json()
     assert "active" not in shown
-    assert last_verdict(shown) == HeldVerdict(None, HOURS)
+    assert held_in(shown) == HeldVerdict(None, HOURS)
 
 
 @pytest.mark.parametrize("resolution", [Unresolved("ProviderNotReady", "a" + "b" * 2000), Unreadable("a" + "b" * 2000)])
 def test_a_long_message_is_cut_after_1024_characters(resolution):
-    assert shown_verdict(resolution, HELD, HOURS)["message"] == "a" + "b" * 1023
+    assert shown_verdict(resolution, HELD, HOURS).to_json()["message"] == "a" + "b" * 1023
 
 
 @pytest.mark.parametrize("shown", [None, {}, "active", ["active"]])
 def test_a_status_without_a_schedule_holds_no_verdict(shown):
-    assert last_verdict(shown) is None
+    assert held_in(shown) is None
 
 
 @pytest.mark.parametrize(
@@ -82,7 +91,7 @@ def test_a_status_without_a_schedule_holds_no_verdict(shown):
     ],
 )
 def test_a_stored_field_of_the_wrong_type_counts_as_absent(shown, held):
-    assert last_verdict(shown) == held
+    assert held_in(shown) == held
 
 
 @pytest.mark.contract("A8", "A9", "A15")
