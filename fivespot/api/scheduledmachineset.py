@@ -7,7 +7,9 @@ from typing import Annotated, Any, Final, Literal
 from pydantic import Field
 
 from fivespot.api.names import GROUP, LABEL_CLUSTERCTL, LABEL_CLUSTERCTL_MOVE, MAX_NAME_LENGTH, SET_KIND
+from fivespot.api.part_schema import SchemaOf
 from fivespot.api.scheduledmachine import NAME_RULE, HostID, Owners, ScheduledMachineSpec, ScheduleReference
+from fivespot.api.set_status import ScheduledMachineSetStatus
 from fivespot.api.types import (
     DNS_SUBDOMAIN_PATTERN,
     LABEL_VALUE_PATTERN,
@@ -134,17 +136,6 @@ class ScheduledMachineSetSpec(ApiModel):
     by itself."""
 
 
-class HostNote(ApiModel):
-    """A host that needs attention."""
-
-    name: str
-    """Name of the host."""
-    reason: str
-    """The cause, in one word."""
-    message: str | None = None
-    """Details for people."""
-
-
 class HostTotals(ApiModel):
     """Monthly totals of one or more ScheduledMachines."""
 
@@ -168,43 +159,7 @@ class FormerHosts(ApiModel):
     """Those that are not in the sum yet, by uid. An entry counts once no ScheduledMachine has its uid."""
 
 
-class ScheduledMachineSetStatus(ApiModel):
-    """The hosts in numbers, and those that need attention."""
-
-    phase: str | None = None
-    """Active while a host is desired, else Inactive; ShuttingDown during deletion; Error while it is stalled."""
-    message: str | None = None
-    """The numbers in a sentence."""
-    conditions: Conditions | None = None
-    """Ready: every host is in the desired state, and launchable. Stalled: a ScheduledMachine cannot be written."""
-    observed_generation: int | None = None
-    """The metadata.generation that this status was computed for."""
-    hosts: int | None = None
-    """Hosts on the list."""
-    own_schedules: int | None = None
-    """Hosts that name another schedule than the template. Absent if there are none."""
-    wanted: int | None = None
-    """Hosts whose machine should exist now."""
-    ready: int | None = None
-    """Desired hosts whose node is ready."""
-    waiting: int | None = None
-    """Desired hosts that maxStarting holds back."""
-    blocked: int | None = None
-    """Hosts whose server another ScheduledMachine still has, or has taken back."""
-    late: int | None = None
-    """Hosts with condition Late, also those that are being removed."""
-    not_confirmed: int | None = None
-    """Hosts with a hand-back that is not confirmed. Absent if there is none."""
-    outdated: int | None = None
-    """Hosts whose ScheduledMachine or running Machine differs from what the set says."""
-    not_launchable: int | None = None
-    """Hosts whose next activation would fail, or that have no ScheduledMachine because it was refused."""
-    removing: int | None = None
-    """ScheduledMachines of hosts that are no longer on the list."""
-    trouble: list[HostNote] | None = None
-    """Hosts that need attention, the most urgent first; at most 20."""
-    former_hosts: FormerHosts | None = None
-    """The hours and lateness of ScheduledMachines that were deleted."""
+StatusModel = Annotated[object, SchemaOf(ScheduledMachineSetStatus, conditions=Conditions, former_hosts=FormerHosts)]
 
 
 class ScheduledMachineSet(ApiModel):
@@ -214,7 +169,7 @@ class ScheduledMachineSet(ApiModel):
 
     spec: ScheduledMachineSetSpec
     """A template, and the hosts that each get a ScheduledMachine from it."""
-    status: ScheduledMachineSetStatus | None = Field(None, json_schema_extra={"default": {**UNOBSERVED_STATUS}})
+    status: StatusModel = Field(None, json_schema_extra={"default": {**UNOBSERVED_STATUS}})
     """The hosts in numbers, and those that need attention."""
 
 

@@ -10,10 +10,11 @@ from __future__ import annotations
 from collections.abc import Container, Iterable, Mapping
 from contextlib import suppress
 from datetime import UTC, datetime
-from typing import Annotated, Any, Final
+from typing import Annotated, Final
 
 import msgspec
 
+from fivespot.api.set_status import ScheduledMachineSetStatus
 from fivespot.history.detail import MONTHS
 from fivespot.history.outcomes import Totals
 from fivespot.history.record import read_history
@@ -68,15 +69,15 @@ class FormerHosts(msgspec.Struct, frozen=True, omit_defaults=True):
         leaving = {uid: monthly for uid, monthly in self.leaving.items() if uid not in gone and uid not in staying}
         return FormerHosts(_sum([*added, self.total] if self.total else added), leaving)
 
-    def status(self) -> dict[str, Any]:
-        """Return the fields of a status that hold it."""
-        return {"formerHosts": stored} if (stored := msgspec.to_builtins(self)) else {}
+    def to_status(self) -> object:
+        """Return ``status.formerHosts``; None if there is nothing to keep."""
+        return msgspec.to_builtins(self) or None
 
 
-def read_former_hosts(status: Mapping[str, Any]) -> FormerHosts:
+def read_former_hosts(status: ScheduledMachineSetStatus) -> FormerHosts:
     """Read a set's ``status.formerHosts``. A damaged value counts as empty."""
     with suppress(msgspec.ValidationError, ValueError, OverflowError):
-        return msgspec.convert(status.get("formerHosts") or {}, FormerHosts)
+        return msgspec.convert(status.former_hosts or {}, FormerHosts)
     return FormerHosts()
 
 

@@ -7,13 +7,11 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 from datetime import datetime
-from typing import TYPE_CHECKING, Any, NamedTuple, Self
+from typing import TYPE_CHECKING, NamedTuple, Self
 
+from fivespot.api.capacity_status import NextSizeStatus, ScheduledCapacityStatus, SizeStatus
 from fivespot.api.names import SizeCause
-from fivespot.api.parts import read_instant
 from fivespot.contract import Reference
-
-from .status import text_at, value_at
 
 if TYPE_CHECKING:
     # The daily commands read a size, and start faster without pydantic.
@@ -46,8 +44,8 @@ class WantedSize(NamedTuple):
     cause: SizeCause
     name: str = ""
 
-    def to_status(self) -> dict[str, Any]:
-        return {**self.size._asdict(), "cause": self.cause.value, **({"name": self.name} if self.name else {})}
+    def to_status(self) -> SizeStatus:
+        return SizeStatus(self.size.min, self.size.max, self.cause.value, self.name)
 
 
 class NextSize(NamedTuple):
@@ -59,6 +57,10 @@ class NextSize(NamedTuple):
     at: datetime
     wanted: WantedSize
     tentative: bool = False
+
+    def to_status(self) -> NextSizeStatus:
+        size, cause, name = self.wanted
+        return NextSizeStatus(size.min, size.max, cause.value, name, time=self.at, tentative=self.tentative)
 
 
 class PeakSize(NamedTuple):
@@ -105,21 +107,23 @@ def raised(wanted: WantedSize, peaks: Iterable[PeakSize], cause: SizeCause) -> W
     return wanted
 
 
-def read_size(status: object, field: str = "size") -> WantedSize | None:
+def read_size(status: ScheduledCapacityStatus) -> WantedSize | None:
     """Read ``status.size``; None if it is absent, as up to release 0.11, or damaged."""
-    found = value_at(status, field)
-    least, most, cause = value_at(found, "min"), value_at(found, "max"), text_at(found, "cause")
-    if type(least) is not int or type(most) is not int or cause not in list(SizeCause):
-        return None
-    return WantedSize(Size(least, most), SizeCause(cause), text_at(found, "name"))
+    return _wanted(status.size)
 
 
-def read_next_size(status: object) -> NextSize | None:
+def read_next_size(status: ScheduledCapacityStatus) -> NextSize | None:
     """Read ``status.nextSize``; None if it is absent or damaged."""
-    wanted, at = read_size(status, "nextSize"), read_instant(value_at(status, "nextSize", "time"))
-    if wanted is None or at is None:
+    coming = status.next_size
+    if coming is None or coming.time is None or (wanted := _wanted(coming)) is None:
         return None
-    return NextSize(at, wanted, tentative=value_at(status, "nextSize", "tentative") is True)
+    return NextSize(coming.time, wanted, coming.tentative)
+
+
+def _wanted(stated: SizeStatus | None) -> WantedSize | None:
+    if stated is None or stated.min is None or stated.max is None or stated.cause not in list(SizeCause):
+        return None
+    return WantedSize(Size(stated.min, stated.max), SizeCause(stated.cause), stated.name)
 
 
 def _size(value: int | None, limits: Range | None) -> Size:

@@ -2,45 +2,43 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
 from typing import Final
 
 from fivespot.api import Reason
+from fivespot.api.set_status import ScheduledMachineSetStatus
 
-from .status import Status
-
-_WORDS: Final = {
-    "late": "late",
-    "notConfirmed": "not confirmed",
-    "notLaunchable": "not launchable",
-    "waiting": "waiting for a start slot",
-    "blocked": "blocked",
-    "outdated": "outdated",
-    "removing": "off the list",
-    "missed": "missed the last start",
-    "idle": "idle until a booking ends",
-}
-_CHANGES: Final = ("waiting", "blocked", "outdated", "removing")
+_IDLE: Final = "idle until a booking ends"
 
 
-def describe_counts(counts: Mapping[str, int]) -> str:
-    """Return a set's ``status.message``.
+def describe_counts(status: ScheduledMachineSetStatus, *, unwanted: int, missed: int, idle: int) -> str:
+    """Return a set's ``status.message``. The other arguments are counts that have no field in the status."""
+    ready = f"{status.ready} of {status.wanted} ready" if status.wanted else f"0 of {status.hosts} wanted"
+    others = _in_words(
+        (unwanted if status.wanted else 0, "not wanted"),
+        (status.late, "late"),
+        (status.not_confirmed, "not confirmed"),
+        (status.not_launchable, "not launchable"),
+        *_changes(status),
+        (missed, "missed the last start"),
+        (idle, _IDLE),
+    )
+    return ", ".join([ready, *others])
 
-    :param counts: by the name of their field in the status. ``unwanted``, ``missed`` and ``idle`` have no field.
-    """
-    wanted = counts["wanted"]
-    parts = [f"{counts['ready']} of {wanted} ready" if wanted else f"0 of {counts['hosts']} wanted"]
-    if wanted and counts["unwanted"]:
-        parts.append(f"{counts['unwanted']} not wanted")
-    return ", ".join([*parts, *_in_words(counts)])
 
-
-def describe_changes(status: Status) -> str:
+def describe_changes(status: ScheduledMachineSetStatus) -> str:
     """Count the hosts that wait for their set, for a view that counts by itself where the servers are."""
-    counts = {field: status.number(field) or 0 for field in _CHANGES}
-    counts["idle"] = sum(note.reason == Reason.WAITING_FOR_BOOKING for note in status.host_notes)
-    return ", ".join(_in_words(counts))
+    idle = sum(note.reason == Reason.WAITING_FOR_BOOKING for note in status.trouble)
+    return ", ".join(_in_words(*_changes(status), (idle, _IDLE)))
 
 
-def _in_words(counts: Mapping[str, int]) -> list[str]:
-    return [f"{counts[field]} {words}" for field, words in _WORDS.items() if counts.get(field)]
+def _changes(status: ScheduledMachineSetStatus) -> list[tuple[int | None, str]]:
+    return [
+        (status.waiting, "waiting for a start slot"),
+        (status.blocked, "blocked"),
+        (status.outdated, "outdated"),
+        (status.removing, "off the list"),
+    ]
+
+
+def _in_words(*counts: tuple[int | None, str]) -> list[str]:
+    return [f"{count} {words}" for count, words in counts if count]

@@ -25,7 +25,7 @@ _KUBELET_SKEW: Final = 3
 
 async def read_pool_target(reader: ClusterReader, capacity: LendingSummary) -> Object | None:
     """Return the target if it is a pool of Cluster API that the user may read."""
-    target, kind = capacity.status.target, capacity.status.target_kind
+    target, kind = capacity.status.of_capacity.target, capacity.status.of_capacity.target_kind
     if target is not None and kind.group == names.CLUSTER_API_GROUP:
         with suppress(ApiError):
             return await reader.find(kind, Key(capacity.key.namespace, target.name))

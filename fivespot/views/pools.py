@@ -37,13 +37,13 @@ def pool_word(pool: ServerState) -> str:
 
 def wanted_size(pool: ServerState) -> str:
     """Say which size is wanted and why, such as "20, by peak month-end"; "" if status does not tell."""
-    wanted = read_size(pool.status.raw)
+    wanted = read_size(pool.status.of_capacity)
     return "" if wanted is None else f"{wanted.size}, {cause_of(wanted)}"
 
 
 def size_line(pool: ServerState) -> str:
     """Say what is wanted and what is there; "" if status does not tell, or is out of date."""
-    wanted, target = read_size(pool.status.raw), pool.status.target
+    wanted, target = read_size(pool.status.of_capacity), pool.status.of_capacity.target
     if wanted is None or not pool.health.current or pool.health.problem(Code.OUT_OF_DATE):
         return ""
     parts = [f"{wanted.size} wanted {cause_of(wanted)}"]
@@ -56,7 +56,7 @@ def size_line(pool: ServerState) -> str:
 
 def next_size(pool: ServerState, coming: NextSize) -> str:
     """Say what the next change does, such as "grows to 20 by peak month-end"."""
-    present, new = read_size(pool.status.raw), coming.wanted.size
+    present, new = read_size(pool.status.of_capacity), coming.wanted.size
     if new.min != new.max:
         verb, result = "get", f"the range {new}"
     else:

@@ -146,10 +146,10 @@ async def _lending(reader: ClusterReader, summary: LendingSummary, obj: Object) 
     children = await _machine(reader, obj) if summary.kind.children is Children.MACHINE else []
     children += [
         Branch(names.KIND, namespace, note.name, "not written", detail=note.message, urgency=Urgency.FAULT)
-        for note in status.host_notes
+        for note in status.of_set.trouble
         if note.reason in (Reason.MEMBER_REFUSED, Reason.MEMBER_NAME_TAKEN)
     ]
-    if (target := status.target) is not None:
+    if (target := status.of_capacity.target) is not None:
         written = status.condition(CapacityCondition.CAPACITY_WRITTEN).is_true
         counts = {"in use": target.in_use, "ready": target.ready}
         detail = ", ".join(f"{number} {word}" for word, number in counts.items() if number is not None)

@@ -18,6 +18,7 @@ from fivespot.contract.late import READY_TIMEOUT, late_reason
 from fivespot.contract.provider import strict_instant
 from fivespot.controllers.scheduledmachine import Restrictions
 from fivespot.history.replica_time import Replicas, read_replica_time
+from fivespot.lending.status import CapacityStatus
 from fivespot.lending.verdict_status import resolved_condition
 from fivespot.runtime import (
     DONE,
@@ -166,7 +167,7 @@ class _Reconciler:
         if obj is None or obj.head.deleting:
             return DONE
         body, record = obj.decode(truncate=True), self.records.of(obj)
-        stored = body.get("status") or {}
+        stored = CapacityStatus.read(body.get("status"))
         try:
             spec = validate(ScheduledCapacitySpec, body.get("spec"))
         except InvalidObject as invalid:
@@ -209,7 +210,7 @@ class _Reconciler:
         obj: Object,
         record: _Record,
         spec: ScheduledCapacitySpec,
-        stored: Mapping[str, Any],
+        stored: CapacityStatus,
         target: Target | Unusable,
     ) -> Snapshot:
         """Collect the inputs of :func:`decide`, and update the in-memory state. ``stored`` is the current status."""
@@ -296,13 +297,13 @@ class _Reconciler:
         self,
         obj: Object,
         record: _Record,
-        stored: Mapping[str, Any],
+        stored: CapacityStatus,
         status: Mapping[str, Any],
         notes: Sequence[EventNote] = (),
     ) -> None:
-        written = await self._writer.write(obj, record.status, stored, status, interval=lambda: 0.0)
+        written = await self._writer.write(obj, record.status, stored.raw, status, interval=lambda: 0.0)
         record.late = late_reason(status)
-        for note in (*notes, *status_events(stored, status)) if written.answer is not None else ():
+        for note in (*notes, *status_events(stored, CapacityStatus.read(status))) if written.answer is not None else ():
             self._context.events.note(ObjectRef.of(SCHEDULED_CAPACITIES, obj), note)
 
 

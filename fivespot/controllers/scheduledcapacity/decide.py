@@ -5,17 +5,15 @@ The plan sets a number on the target, the object that is scaled, by the schedule
 
 from __future__ import annotations
 
-from collections.abc import Mapping
 from dataclasses import dataclass, replace
 from datetime import datetime, timedelta
-from typing import Any, Final
+from typing import Final
 
 from fivespot.api import ConditionType, Reason, names
 from fivespot.api.names import CapacityCondition, CapacityPhase, CapacityReason, SizeCause
 from fivespot.api.scheduledcapacity import SCHEDULED_CAPACITIES, ScheduledCapacitySpec
 from fivespot.contract import EffectiveVerdict, Reference, Resolution, effective_verdict
 from fivespot.contract.late import READY_TIMEOUT
-from fivespot.contract.provider import strict_instant
 from fivespot.lending.controls import STOP, ControlDecision, Want
 from fivespot.lending.inputs import (
     ExternalControls,
@@ -24,9 +22,9 @@ from fivespot.lending.inputs import (
     evaluate_controls,
 )
 from fivespot.lending.pool_size import Size, Sizes, WantedSize, raised, read_size
-from fivespot.lending.status import read_status
+from fivespot.lending.status import CapacityStatus
 from fivespot.lending.verdict_status import last_verdict
-from fivespot.runtime import Head, find_condition
+from fivespot.runtime import Head
 
 from .overrides import Overridden, overridden
 from .peaks import PeakReading, PeakState, peak_states
@@ -59,7 +57,7 @@ class Snapshot:
     now: datetime
     head: Head
     spec: ScheduledCapacitySpec
-    stored: Mapping[str, Any]
+    stored: CapacityStatus
     resolution: Resolution
     target: Target | Unusable
     due_wait: float = 0.0
@@ -143,11 +141,9 @@ class Plan:
 def decide(snapshot: Snapshot) -> Plan:
     """Return the plan for one ScheduledCapacity at the instant of its snapshot."""
     spec, target = snapshot.spec, snapshot.target
-    verdict = effective_verdict(
-        snapshot.resolution, last_verdict(read_status(snapshot.stored).spot_schedule), snapshot.reference
-    )
-    overrides = overridden(spec, snapshot.stored.get("overrides"), snapshot.resolution, verdict, snapshot.now)
-    peaks = peak_states(Sizes.of(spec).peaks, snapshot.peaks, snapshot.stored.get("peaks"))
+    verdict = effective_verdict(snapshot.resolution, last_verdict(snapshot.stored.spot_schedule), snapshot.reference)
+    overrides = overridden(spec, snapshot.stored.overrides, snapshot.resolution, verdict, snapshot.now)
+    peaks = peak_states(Sizes.of(spec).peaks, snapshot.peaks, snapshot.stored.peaks)
     want = _control_decision(snapshot, verdict, overrides).want
     up = not want.down and not snapshot.node_machine
     wanted = _wanted_size(snapshot, want, overrides, peaks)
@@ -215,24 +211,25 @@ def _present_size(snapshot: Snapshot) -> Size:
 
 def _had_condition(snapshot: Snapshot, type_: str, status: str) -> bool:
     """Whether the stored condition has this status for the current generation."""
-    found = find_condition(snapshot.stored.get("conditions"), type_) or {}
-    return (found.get("status"), found.get("observedGeneration")) == (status, snapshot.head.generation)
+    found = snapshot.stored.condition(type_)
+    return (found.status, found.observed_generation) == (status, snapshot.head.generation)
 
 
 def _corrections(snapshot: Snapshot) -> int:
-    last = strict_instant(snapshot.stored.get("lastWriteTime"))
+    last = snapshot.stored.last_write_time
     calm = (
         last is not None
         and snapshot.now - last >= _RESET_AFTER
         and _had_condition(snapshot, CapacityCondition.CAPACITY_WRITTEN, "True")
     )
-    return 0 if calm else int(snapshot.stored.get("corrections", 0))
+    return 0 if calm else snapshot.stored.corrections
 
 
 def _same_desired_state(snapshot: Snapshot, plan: Plan) -> bool:
     """Whether the stored status is about the same spec, decision and target."""
     head = snapshot.target.head if isinstance(snapshot.target, Target) else None
-    replaced = head is not None and head.uid != snapshot.stored.get("targetRef", {}).get("uid")
+    reference = snapshot.stored.target_ref
+    replaced = head is not None and (reference is None or head.uid != reference.uid)
     stored = read_size(snapshot.stored)
     resized = stored is not None and stored.size != plan.size
     return not replaced and not resized and _had_condition(snapshot, ConditionType.SCHEDULED, str(plan.up))
@@ -285,7 +282,7 @@ def _blocker(snapshot: Snapshot, plan: Plan, target: Target) -> Blocker | None:
     # status.writtenValue shows that the admission policy has checked the author. Even a reconciliation with nothing to
     # write would set that field, so it waits too.
     if snapshot.unguarded and (
-        "writtenValue" not in snapshot.stored or (plan.write and not _only_lowers(plan, target))
+        snapshot.stored.written_value is None or (plan.write and not _only_lowers(plan, target))
     ):
         return Blocker(CapacityPhase.PENDING, Reason.ADMISSION_POLICY_MISSING, snapshot.unguarded)
     return _write_blocker(snapshot, plan, target, by_schedule=by_schedule) if plan.write else None

@@ -27,11 +27,11 @@ def with_history(snapshot: Snapshot, plan: Plan, times: Timeliness, status: dict
 
     To save writes, the periods advance only if the status changes anyway, or if they lack the next transition.
     """
-    stored = dict(snapshot.stored.get("history") or {})
+    stored = dict(snapshot.stored.history or {})
     replicas = advance_replica_time(read_replica_time(stored), _replicas(snapshot, plan), snapshot.now)
     stored.pop("replicas", None)
     next_change = announced_change(plan.overrides.resolution)
-    if status != snapshot.stored or lacks_announcement(stored, next_change, snapshot.now):
+    if status != snapshot.stored.raw or lacks_announcement(stored, next_change, snapshot.now):
         before = read_history(stored)
         facts = _facts(snapshot, plan, times, before.current if before else None)
         stored = advance(stored, replace(facts, next_change=next_change, in_parts=True))

@@ -7,11 +7,10 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Sequence
 from datetime import datetime
-from typing import Any, NamedTuple
+from typing import NamedTuple
 
 from fivespot.api.machine_status import SpotScheduleStatus
 from fivespot.api.names import CapacityCondition, CapacityReason
-from fivespot.api.parts import read_part
 from fivespot.contract import RESOLVED, EffectiveVerdict, Resolution, Resolved, effective_verdict
 from fivespot.history.windows import announced_change
 from fivespot.lending.health import REPORT_TIMEOUT
@@ -43,14 +42,15 @@ class PeakState(NamedTuple):
         """Whether it may as well be active as not. It then raises nothing, and keeps the present size up to its own."""
         return not self.verdict.known or not self.verdict.may_begin or self.reading.due_wait > 0
 
-    def to_status(self) -> dict[str, Any]:
-        return shown_verdict(self.reading.resolution, self.verdict, self.peak.schedule).to_json()
+    def to_status(self) -> SpotScheduleStatus:
+        return shown_verdict(self.reading.resolution, self.verdict, self.peak.schedule)
 
 
-def peak_states(peaks: Sequence[PeakSize], readings: Sequence[PeakReading], stored: object) -> tuple[PeakState, ...]:
+def peak_states(
+    peaks: Sequence[PeakSize], readings: Sequence[PeakReading], stored: Iterable[SpotScheduleStatus]
+) -> tuple[PeakState, ...]:
     """Combine the readings with the verdicts that ``status.peaks`` holds. An edit may have reordered the peaks."""
-    shown = (read_part(SpotScheduleStatus, each) for each in (stored if isinstance(stored, list) else ()))
-    verdicts = filter(None, map(last_verdict, shown))
+    verdicts = filter(None, map(last_verdict, stored))
     held = {each.reference: each for each in verdicts}
     return tuple(
         PeakState(peak, reading, effective_verdict(reading.resolution, held.get(peak.schedule), peak.schedule))

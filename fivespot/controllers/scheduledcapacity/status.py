@@ -2,16 +2,18 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator
 from datetime import datetime
 from typing import Any, Final
 
 from fivespot.api import ConditionType, Reason
+from fivespot.api.machine_status import ObjectReference
 from fivespot.api.names import CapacityCondition, CapacityPhase, CapacityReason, SizeCause
 from fivespot.contract import RESOLVED, clean
 from fivespot.contract.late import NOT_READY_IN_TIME
 from fivespot.lending.controls import Want
 from fivespot.lending.pool_size import read_size
+from fivespot.lending.status import CapacityStatus
 from fivespot.lending.verdict_status import resolved_condition, shown_verdict
 from fivespot.runtime import Condition, Head, find_condition, set_conditions
 from fivespot.runtime.objects import rfc3339
@@ -54,87 +56,83 @@ def build_status(snapshot: Snapshot, plan: Plan, times: Timeliness, created_uid:
         *_about_time(snapshot, plan, times),
     ]
     absent = [each for each in _OPTIONAL if all(condition.type != each for condition in conditions)]
-    status = {
-        **snapshot.stored,
-        "phase": phase,
-        "message": message,
-        "ready": phase is CapacityPhase.ACTIVE,
-        "size": None if plan.undecided and not snapshot.node_machine else plan.wanted.to_status(),
-        "nextSize": _next_size(snapshot, plan),
-        "peaks": [each.to_status() for each in plan.peaks] or None,
-        "overrides": write_records(plan.overrides.records) or None,
-        "corrections": plan.corrections + (plan.corrects and plan.write) or None,
-        "targetRef": _target_reference(snapshot, target, created_uid),
-        "governedNode": snapshot.spec.node_name,
-        "observedDrainedValue": target.in_use,
-        "readyReplicas": target.ready,
-        "announcedClose": times.close and rfc3339(times.close),
-        "handbackDeadline": rfc3339(times.deadline) if times.deadline and not plan.up else None,
-        "startRequestedTime": times.requested and rfc3339(times.requested),
-        "observedGeneration": snapshot.head.generation,
-        "spotSchedule": shown_verdict(snapshot.resolution, plan.verdict, snapshot.reference).to_json(),
-        "conditions": set_conditions(
-            snapshot.stored.get("conditions"),
-            conditions,
-            absent=absent,
-            generation=snapshot.head.generation,
-            now=snapshot.now,
-        ),
-    }
-    if plan.blocker is None:
-        status["writtenValue"] = plan.value
-        if plan.changes:
-            status["lastWriteTime"] = rfc3339(snapshot.now)
-    status = {field: value for field, value in status.items() if value is not None}
+    before, coming = snapshot.stored, next_size(snapshot, plan)
+    is_written = plan.blocker is None
+    stated = CapacityStatus(
+        phase=phase.value,
+        message=message,
+        ready=phase is CapacityPhase.ACTIVE,
+        size=None if plan.undecided and not snapshot.node_machine else plan.wanted.to_status(),
+        next_size=None if coming is None else coming.to_status(),
+        peaks=tuple(each.to_status() for each in plan.peaks),
+        overrides=write_records(plan.overrides.records) or None,
+        corrections=plan.corrections + (plan.corrects and plan.write),
+        target_ref=_target_reference(snapshot, target, created_uid),
+        governed_node=snapshot.spec.node_name,
+        observed_drained_value=target.in_use,
+        ready_replicas=target.ready,
+        announced_close=times.close,
+        handback_deadline=None if plan.up else times.deadline,
+        start_requested_time=times.requested,
+        observed_generation=snapshot.head.generation,
+        spot_schedule=shown_verdict(snapshot.resolution, plan.verdict, snapshot.reference),
+        written_value=plan.value if is_written else None,
+        last_write_time=snapshot.now if is_written and plan.changes else None,
+    )
+    status = _carried_over(before) | stated.to_json()
+    # Conditions of other writers are passed on word for word.
+    status["conditions"] = set_conditions(
+        before.raw.get("conditions"), conditions, absent=absent, generation=snapshot.head.generation, now=snapshot.now
+    )
     return with_history(snapshot, plan, times, status)
 
 
-def _next_size(snapshot: Snapshot, plan: Plan) -> dict[str, Any] | None:
-    if (coming := next_size(snapshot, plan)) is None:
-        return None
-    return {
-        "time": rfc3339(coming.at),
-        **coming.wanted.to_status(),
-        **({"tentative": True} if coming.tentative else {}),
-    }
+def _carried_over(before: CapacityStatus) -> dict[str, Any]:
+    """Return the stored fields that stay unless this run has a new value, and those that a later release has added."""
+    known = before.__struct_encode_fields__
+    unknown = {name: value for name, value in before.raw.items() if name not in known and value is not None}
+    kept = CapacityStatus(
+        written_value=before.written_value, last_write_time=before.last_write_time, history=before.history
+    )
+    return unknown | before.as_stored(kept)
 
 
-def _target_reference(snapshot: Snapshot, target: Target, created_uid: str) -> dict[str, str]:
+def _target_reference(snapshot: Snapshot, target: Target, created_uid: str) -> ObjectReference:
     type_, name = target_of(snapshot.spec, snapshot.head.name)
-    reference = {"apiVersion": type_.api_version, "kind": type_.kind, "name": name}
-    uid = target.head.uid if target.head else created_uid or snapshot.stored.get("targetRef", {}).get("uid")
-    if uid:
-        reference["uid"] = uid
-    return reference
+    before = snapshot.stored.target_ref or ObjectReference()
+    uid = target.head.uid if target.head else created_uid or before.uid
+    return ObjectReference(type_.api_version, type_.kind, name, uid=uid)
 
 
-def invalid_status(head: Head, stored: Mapping[str, Any], problem: str, now: datetime) -> dict[str, Any]:
+def invalid_status(head: Head, stored: CapacityStatus, problem: str, now: datetime) -> dict[str, Any]:
     """Return the status of an object whose spec was stored under another schema."""
     message = clean(f"the target is left alone, because the spec is invalid: {problem}", _MESSAGE_BYTES)
     wanted = [
         Condition(ConditionType.READY, "False", Reason.REFERENCES_INVALID, message),
         Condition(ConditionType.STALLED, "True", Reason.REFERENCES_INVALID, message),
     ]
-    conditions = set_conditions(stored.get("conditions"), wanted, generation=head.generation, now=now)
-    shown = {"phase": CapacityPhase.ERROR, "message": message, "ready": False, "conditions": conditions}
-    kept = {field: value for field, value in stored.items() if field not in ("size", "nextSize")}
-    return {**kept, **shown, "observedGeneration": head.generation}
+    conditions = set_conditions(stored.raw.get("conditions"), wanted, generation=head.generation, now=now)
+    stated = CapacityStatus(
+        phase=CapacityPhase.ERROR, message=message, ready=False, observed_generation=head.generation
+    )
+    kept = {field: value for field, value in stored.raw.items() if field not in ("size", "nextSize")}
+    return kept | stated.to_json() | {"conditions": conditions}
 
 
-def status_events(stored: Mapping[str, Any], status: Mapping[str, Any]) -> Iterator[EventNote]:
+def status_events(stored: CapacityStatus, status: CapacityStatus) -> Iterator[EventNote]:
     """Yield an event for a new size or reason of Ready, and a Warning for being late, a peak or a correction."""
-    if status.get("corrections", 0) > stored.get("corrections", 0):
-        message = f"another writer's change was undone: {status['message']}; to change that, edit spec.capacity"
+    if status.corrections > stored.corrections:
+        message = f"another writer's change was undone: {status.message}; to change that, edit spec.capacity"
         yield EventNote(reason=CapacityReason.SCALED_BY_ANOTHER, message=message, warning=True)
     old, new = (
-        find_condition(each.get("conditions"), CapacityCondition.PEAKS_RESOLVED) or {} for each in (stored, status)
+        find_condition(each.raw.get("conditions"), CapacityCondition.PEAKS_RESOLVED) or {} for each in (stored, status)
     )
     if new.get("status") == "False" and new["message"] != old.get("message"):
         yield EventNote(reason=new["reason"], message=new["message"], warning=True)
     before, after = read_size(stored), read_size(status)
     is_resized = before is not None and after is not None and before.size != after.size
     for type_ in (ConditionType.READY, ConditionType.LATE):
-        old, new = (find_condition(each.get("conditions"), type_) or {} for each in (stored, status))
+        old, new = (find_condition(each.raw.get("conditions"), type_) or {} for each in (stored, status))
         if new and (new["reason"] != old.get("reason") or (is_resized and type_ is ConditionType.READY)):
             usual = new["status"] == "True" or new["reason"] == CapacityReason.WAITING_FOR_DRAIN
             yield EventNote(

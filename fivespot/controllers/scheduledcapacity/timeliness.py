@@ -11,11 +11,9 @@ from fivespot.api.names import CapacityCondition, CapacityReason
 from fivespot.api.scheduledcapacity import CapacityHandback
 from fivespot.contract import Resolved, late
 from fivespot.contract.handback import announced_close
-from fivespot.contract.provider import strict_instant
 from fivespot.history.record import read_history
 from fivespot.history.windows import announced_change
 from fivespot.lending.pool_size import Sizes
-from fivespot.runtime import find_condition
 
 from .decide import Plan, Snapshot
 from .target import Target, Unusable
@@ -56,7 +54,7 @@ def timeliness(snapshot: Snapshot, plan: Plan) -> Timeliness:
     if plan.up:
         times = _with_window_end(snapshot, plan, _scale_up_progress(snapshot, plan, stopped=stopped))
         return _held_past_close(snapshot, plan, times)
-    deadline = strict_instant(snapshot.stored.get("handbackDeadline"))
+    deadline = snapshot.stored.handback_deadline
     back = _is_back(snapshot, plan)
     if deadline is None:
         if plan.undecided and not snapshot.node_machine:
@@ -65,7 +63,7 @@ def timeliness(snapshot: Snapshot, plan: Plan) -> Timeliness:
         if back is False and _was_back(snapshot, plan):
             # Extra replicas after the hand-back, such as the surge of a rolling update, do not make it late again.
             return Timeliness(back=True)
-        if back is None and snapshot.stored.get("writtenValue", 0) <= plan.high:
+        if back is None and (snapshot.stored.written_value or 0) <= plan.high:
             return Timeliness()
         deadline = _new_deadline(snapshot)
     if back:
@@ -81,7 +79,7 @@ def is_resizing(snapshot: Snapshot, plan: Plan) -> bool:
 
     Neither that growth nor the end of a peak has a deadline by which the target would be read again.
     """
-    written = snapshot.now if plan.write else strict_instant(snapshot.stored.get("lastWriteTime"))
+    written = snapshot.now if plan.write else snapshot.stored.last_write_time
     existing = None if isinstance(snapshot.target, Unusable) else snapshot.target.existing
     if written is None or existing is None:
         return False
@@ -93,14 +91,10 @@ def _timeout(snapshot: Snapshot) -> timedelta:
     return timedelta(seconds=duration_seconds((snapshot.spec.handback or CapacityHandback()).timeout))
 
 
-def _stored_window_end(snapshot: Snapshot) -> datetime | None:
-    return strict_instant(snapshot.stored.get("announcedClose"))
-
-
 def _new_deadline(snapshot: Snapshot) -> datetime:
     """Return the deadline of a hand-back that begins now. After an outage it counts from the end of the window."""
     now = snapshot.now.replace(microsecond=0)
-    return min(_stored_window_end(snapshot) or now, now) + _timeout(snapshot)
+    return min(snapshot.stored.announced_close or now, now) + _timeout(snapshot)
 
 
 def _finished_scale_down(snapshot: Snapshot, plan: Plan, deadline: datetime) -> Timeliness:
@@ -116,7 +110,7 @@ def _finished_scale_down(snapshot: Snapshot, plan: Plan, deadline: datetime) -> 
 def _with_window_end(snapshot: Snapshot, plan: Plan, times: Timeliness) -> Timeliness:
     """Add the end of the window to a capacity that should be up, and an earlier window's deadline if it missed that."""
     resolution = plan.overrides.resolution
-    stored = _stored_window_end(snapshot)
+    stored = snapshot.stored.announced_close
     if stored is None and plan.blocker is not None:
         # Nothing has been lent yet.
         return times
@@ -143,7 +137,7 @@ def _held_past_close(snapshot: Snapshot, plan: Plan, times: Timeliness) -> Timel
     change = announced_change(resolution)
     is_held = not isinstance(resolution, Resolved) or (change is not None and change <= snapshot.now)
     # After a start of the manager, the provider gets its time to report.
-    is_awaited = snapshot.due_wait > 0 and late.late_reason(snapshot.stored) != late.HELD_PAST_CLOSE
+    is_awaited = snapshot.due_wait > 0 and late.late_reason(snapshot.stored.raw) != late.HELD_PAST_CLOSE
     if not is_held or is_awaited or times.close is None or times.close > snapshot.now:
         return times
     deadline = _new_deadline(snapshot)
@@ -163,7 +157,7 @@ def _scale_up_progress(snapshot: Snapshot, plan: Plan, *, stopped: bool) -> Time
         ready = target.ready >= plan.low
     if ready or stopped:
         return Timeliness(ready=ready)
-    requested = strict_instant(snapshot.stored.get("startRequestedTime")) or snapshot.now.replace(microsecond=0)
+    requested = snapshot.stored.start_requested_time or snapshot.now.replace(microsecond=0)
     timeout = (
         timedelta(seconds=duration_seconds(snapshot.spec.ready_timeout))
         if snapshot.spec.ready_timeout
@@ -176,7 +170,7 @@ def _scale_up_progress(snapshot: Snapshot, plan: Plan, *, stopped: bool) -> Time
 
 def _lent_size(snapshot: Snapshot) -> int:
     """Return the minimum active size if ``status.history`` shows that the target should still be up; else 0."""
-    history = read_history(snapshot.stored.get("history"))
+    history = read_history(snapshot.stored.history)
     if history is None or history.current is None or history.current.unwanted is not None:
         return 0
     return max(1, Sizes.of(snapshot.spec).active.min)
@@ -190,8 +184,8 @@ def _has_ready(snapshot: Snapshot, size: int) -> bool | None:
 
 def _was_back(snapshot: Snapshot, plan: Plan) -> bool:
     """Whether the last hand-back is complete, and nothing has been lent since."""
-    complete = find_condition(snapshot.stored.get("conditions"), CapacityCondition.HANDBACK_COMPLETE) or {}
-    return complete.get("status") == "True" and not plan.changes and snapshot.stored.get("writtenValue", 0) <= plan.high
+    complete = snapshot.stored.condition(CapacityCondition.HANDBACK_COMPLETE)
+    return complete.is_true and not plan.changes and (snapshot.stored.written_value or 0) <= plan.high
 
 
 def _is_back(snapshot: Snapshot, plan: Plan) -> bool | None:

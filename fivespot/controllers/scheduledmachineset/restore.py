@@ -13,17 +13,17 @@ from typing import Final
 from fivespot.api import Reason, names
 from fivespot.api.parts import read_instant
 from fivespot.controllers.scheduledmachine import Timings
-from fivespot.lending.status import Status
+from fivespot.lending.status import SetStatus
 from fivespot.runtime.objects import Head
 
 _WAIT: Final = timedelta(seconds=Timings().restore_wait)
 
 
-def is_restored(head: Head, status: Status) -> bool:
+def is_restored(head: Head, status: SetStatus) -> bool:
     """Whether a set is a copy, which comes with our finalizer and without a status, or an earlier leader said so."""
     if not status.phase:
         return names.SET_FINALIZER in head.finalizers
-    return any(note.reason == Reason.WAITING_FOR_RESTORE for note in status.host_notes)
+    return any(note.reason == Reason.WAITING_FOR_RESTORE for note in status.trouble)
 
 
 def restore_ends(arrived: Iterable[Head], now: datetime) -> datetime | None:

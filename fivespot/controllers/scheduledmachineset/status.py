@@ -6,11 +6,13 @@ from collections.abc import Iterator, Mapping
 from typing import Any, Final, NamedTuple
 
 from fivespot.api import ConditionType, Phase, Reason, names
+from fivespot.api.set_status import HostNote, ScheduledMachineSetStatus
 from fivespot.contract import PROVIDER_NOT_READY
+from fivespot.lending.former_hosts import FormerHosts
 from fivespot.lending.health import Grade
 from fivespot.lending.problems import Code
 from fivespot.lending.set_counts import describe_counts
-from fivespot.runtime.objects import Condition, set_conditions
+from fivespot.runtime.objects import Condition, replace, set_conditions
 
 from .decide import Action, FailedStep, Plan, Snapshot, Step
 from .hosts import Host
@@ -53,29 +55,30 @@ class _MemberGroups(NamedTuple):
         return next((failed_step.note for _, failed_step in self.failed if failed_step.lasting), None)
 
 
-def build_status(snapshot: Snapshot, plan: Plan, stored: Mapping[str, Any], generation: int) -> dict[str, Any]:
-    """Return the status, without the totals of former hosts."""
+def build_status(
+    snapshot: Snapshot, plan: Plan, stored: ScheduledMachineSetStatus, generation: int, former_hosts: FormerHosts
+) -> dict[str, Any]:
+    """Return the whole status."""
     groups = _group_members(snapshot, plan)
     counts = _counts(snapshot, groups)
     unwanted = sum(not (member.wanted or member.blocked) for _, member in groups.listed)
     missed = sum(member.health.problem(Code.START_MISSED) is not None for _, member in groups.listed)
-    message = describe_counts(counts | {"unwanted": unwanted, "missed": missed, "idle": len(groups.idle)})
+    message = describe_counts(counts, unwanted=unwanted, missed=missed, idle=len(groups.idle))
     conditions = _conditions(snapshot, plan, groups, message)
     present = {condition.type for condition in conditions}
     absent = [each for each in (ConditionType.RECONCILING, ConditionType.STALLED) if each not in present]
-    status: dict[str, Any] = {
-        "phase": _phase(snapshot, groups, wanted=counts["wanted"]).value,
-        "message": message,
-        "observedGeneration": generation,
-        **counts,
-        "conditions": set_conditions(
-            stored.get("conditions"), conditions, absent=absent, generation=generation, now=snapshot.now
-        ),
-    }
-    if snapshot.spec.own_schedules:
-        status["ownSchedules"] = snapshot.spec.own_schedules
-    if notes := _host_notes(snapshot, groups):
-        status["trouble"] = notes
+    status = replace(
+        counts,
+        phase=_phase(snapshot, groups, wanted=bool(counts.wanted)).value,
+        message=message,
+        observed_generation=generation,
+        trouble=_host_notes(snapshot, groups),
+        former_hosts=former_hosts.to_status(),
+    ).to_json()
+    # Conditions of other writers are passed on word for word.
+    status["conditions"] = set_conditions(
+        stored.raw.get("conditions"), conditions, absent=absent, generation=generation, now=snapshot.now
+    )
     return status
 
 
@@ -97,27 +100,27 @@ def _group_members(snapshot: Snapshot, plan: Plan) -> _MemberGroups:
     return _MemberGroups(listed, unlisted, kept, blocked, failed, waiting_for_booking(snapshot))
 
 
-def _counts(snapshot: Snapshot, groups: _MemberGroups) -> dict[str, int]:
+def _counts(snapshot: Snapshot, groups: _MemberGroups) -> ScheduledMachineSetStatus:
     members = [member for _, member in groups.listed]
     # An unlisted member with the name of a host belongs to another Cluster, and makes room for a new one.
     replaced = sum(member.name in snapshot.hosts for member in groups.unlisted)
     not_created = sum(step.action is Action.CREATE for step, _ in groups.failed)
-    not_confirmed = sum(member.health.not_confirmed for member in snapshot.members.values())
-    return {
-        "hosts": len(snapshot.hosts),
-        "wanted": sum(member.wanted for member in members),
-        "ready": sum(member.ready for member in members),
-        "waiting": sum(member.waiting for member in members),
-        "blocked": len(groups.blocked),
-        "late": sum(member.late for member in snapshot.members.values()),
-        "outdated": sum(_outdated(host, member) for host, member in groups.listed) + replaced,
-        "notLaunchable": sum(not member.launchable for member in members) + not_created,
-        "removing": len(groups.unlisted) - replaced,
-        **({"notConfirmed": not_confirmed} if not_confirmed else {}),
-    }
+    return ScheduledMachineSetStatus(
+        hosts=len(snapshot.hosts),
+        own_schedules=snapshot.spec.own_schedules,
+        wanted=sum(member.wanted for member in members),
+        ready=sum(member.ready for member in members),
+        waiting=sum(member.waiting for member in members),
+        blocked=len(groups.blocked),
+        late=sum(member.late for member in snapshot.members.values()),
+        not_confirmed=sum(member.health.not_confirmed for member in snapshot.members.values()),
+        outdated=sum(_outdated(host, member) for host, member in groups.listed) + replaced,
+        not_launchable=sum(not member.launchable for member in members) + not_created,
+        removing=len(groups.unlisted) - replaced,
+    )
 
 
-def _phase(snapshot: Snapshot, groups: _MemberGroups, *, wanted: int) -> Phase:
+def _phase(snapshot: Snapshot, groups: _MemberGroups, *, wanted: bool) -> Phase:
     if groups.lasting_failure is not None:
         return Phase.ERROR
     if snapshot.deleting:
@@ -160,7 +163,7 @@ def _worst_grade(snapshot: Snapshot, groups: _MemberGroups, *, has_work: bool) -
     return max(grades, default=Grade.AS_WANTED)
 
 
-def _host_notes(snapshot: Snapshot, groups: _MemberGroups) -> list[dict[str, str]]:
+def _host_notes(snapshot: Snapshot, groups: _MemberGroups) -> tuple[HostNote, ...]:
     """Return ``status.trouble``: the most urgent hosts, each with its most urgent note."""
     refused = [(step.name, failed_step.note) for step, failed_step in groups.failed]
     unhealthy = [
@@ -174,7 +177,7 @@ def _host_notes(snapshot: Snapshot, groups: _MemberGroups) -> list[dict[str, str
     for name, note in (*problems, *groups.blocked, *_remarks(snapshot, groups.listed, groups.kept)):
         notes.setdefault(name, note)
     shown = list(notes.items())[:_NOTES]
-    return [{"name": name, "reason": note.reason, "message": note.message} for name, note in shown]
+    return tuple(HostNote(name, note.reason, note.message) for name, note in shown)
 
 
 def _urgency(member: Member) -> tuple[int, str]:

@@ -13,11 +13,11 @@ async def check_pool(reader: ClusterReader, capacity: LendingSummary, result: Ch
     """Check the target of one ScheduledCapacity."""
     if (pool := await read_pool_target(reader, capacity)) is None:
         return
-    subject = f"{capacity.status.target_kind.kind} {pool.key}, which {capacity.name} scales,"
+    subject = f"{capacity.status.of_capacity.target_kind.kind} {pool.key}, which {capacity.name} scales,"
     if skew := await version_skew(reader, pool):
         advice = "Cluster API creates no Machine for it. Give it the version of the control plane before it shrinks."
         result.warning("PoolVersionSkew", f"{subject} {skew}", advice)
-    present, coming = read_size(capacity.status.raw), read_next_size(capacity.status.raw)
+    present, coming = read_size(capacity.status.of_capacity), read_next_size(capacity.status.of_capacity)
     sizes = [each.size for each in (present, coming and coming.wanted) if each]
     if any(size.min == 0 < size.max for size in sizes) and await lacks_node_size(reader, pool):
         advice = (

@@ -6,11 +6,17 @@ from datetime import UTC, datetime, timedelta, timezone
 import pytest
 
 from compat import RECORDS
+from fivespot.api.capacity_status import ScheduledCapacityStatus
 from fivespot.api.machine_status import ScheduledMachineStatus, SpotScheduleStatus
 from fivespot.api.parts import fields_of, read_part
+from fivespot.api.set_status import ScheduledMachineSetStatus
 from fivespot.contract import clean
 
-TYPES = {"ScheduledMachine": ScheduledMachineStatus}
+TYPES = {
+    "ScheduledMachine": ScheduledMachineStatus,
+    "ScheduledCapacity": ScheduledCapacityStatus,
+    "ScheduledMachineSet": ScheduledMachineSetStatus,
+}
 FIELDS = [(kind, each.encode_name) for kind, type_ in TYPES.items() for each in fields_of(type_)]
 NOON = datetime(2027, 1, 4, 12, tzinfo=UTC)
 
@@ -33,7 +39,7 @@ def test_a_value_of_the_wrong_type_is_absent_and_spares_the_other_fields(wrong):
     for kind, field in FIELDS:
         whole = {"phase": "Active", "observedGeneration": 3}
         others = {name: value for name, value in whole.items() if name != field}
-        if field != "history":
+        if field not in ("history", "overrides", "formerHosts"):
             assert read_part(TYPES[kind], whole | {field: wrong}).to_json() == others, (kind, field)
 
 

@@ -7,6 +7,7 @@ import pytest
 
 from fivespot.history.detail import MONTHS
 from fivespot.lending.former_hosts import FormerHosts, MonthlyTotals, read_former_hosts
+from fivespot.lending.status import SetStatus
 
 pytestmark = pytest.mark.contract("D11")
 
@@ -16,7 +17,7 @@ ACCOUNTS = {uid: MonthlyTotals(datetime(2026, 3, n, tzinfo=UTC), f"2026-03 {n}\n
 
 
 def stored(former_hosts):
-    return read_former_hosts(former_hosts.status())
+    return read_former_hosts(SetStatus(former_hosts=former_hosts.to_status()))
 
 
 @pytest.mark.parametrize("fates", list(product(["leaving", "staying", "gone", "settled"], repeat=3)), ids="-".join)

@@ -167,12 +167,12 @@ def _pool_warning(capacity: LendingSummary, leaders: Leaders, now: datetime) -> 
         cause = missed.message
     elif not capacity.health.current and edited is not None and now - edited > REPORT_TIMEOUT:
         cause = f"no controller has reported on its edit of {rfc3339(edited)}"
-    elif status.raw.get("corrections"):
+    elif status.of_capacity.corrections:
         # The override is an edit, after which the controller tries again.
         return "another writer has been changing the pool's size, and may undo this change"
     elif cannot_scale(status) and status.message_reason != Reason.AWAITING_SCHEDULE:
         return f"the pool does not follow this change as things stand: {status.message}"
-    elif leaders.cluster_api_left is not None and status.target_kind.group == CLUSTER_API_GROUP:
+    elif leaders.cluster_api_left is not None and status.of_capacity.target_kind.group == CLUSTER_API_GROUP:
         cause = f"Cluster API has not been running since {rfc3339(leaders.cluster_api_left)}"
     else:
         return ""

@@ -8,6 +8,7 @@ from fivespot.api.scheduledcapacity import ScheduledCapacitySpec
 from fivespot.contract import Resolved, Unreadable, Unresolved
 from fivespot.controllers.scheduledcapacity.decide import Snapshot
 from fivespot.controllers.scheduledcapacity.target import Target, Unusable
+from fivespot.lending.status import CapacityStatus
 from fivespot.runtime import Head
 from support.capacities import owning, scaling
 
@@ -39,4 +40,12 @@ def spec_of(*, owned=False, **spec):
 
 def snapshot(resolution, target, spec=None, stored=None, *, after=0, **more):
     now, given = NOW + timedelta(seconds=after), spec_of(**spec or {})
-    return Snapshot(now=now, head=OWNER, spec=given, stored=stored or {}, resolution=resolution, target=target, **more)
+    return Snapshot(
+        now=now,
+        head=OWNER,
+        spec=given,
+        stored=CapacityStatus.read(stored),
+        resolution=resolution,
+        target=target,
+        **more,
+    )

@@ -5,6 +5,8 @@ import pytest
 from fivespot.controllers.scheduledmachineset.decide import Action, FailedStep, decide
 from fivespot.controllers.scheduledmachineset.member import Note
 from fivespot.controllers.scheduledmachineset.status import build_status
+from fivespot.lending.former_hosts import FormerHosts
+from fivespot.lending.status import SetStatus
 from unit.controllers.scheduledmachineset.build import (
     CLOSED,
     DUE,
@@ -30,7 +32,7 @@ SETTLED, CHANGING = ("Ready", "HostsSettled"), ("Reconciling", "HostsChanging")
 
 def status(listed, *members, **more):
     seen = snapshot(wanted(listed), *members, **more)
-    return build_status(seen, decide(seen), {}, 1)
+    return build_status(seen, decide(seen), SetStatus(), 1, FormerHosts())
 
 
 def verdict(found):
