@@ -2,8 +2,9 @@
 
 from __future__ import annotations
 
-from typing import Any
+from typing import Annotated, Any
 
+from fivespot.api.history import CapacityHistory
 from fivespot.api.machine_status import ObjectReference, SpotScheduleStatus
 from fivespot.api.parts import Part, Text, Time
 from fivespot.api.status import KindStatus, StatedCondition
@@ -79,5 +80,5 @@ class ScheduledCapacityStatus(KindStatus, frozen=True, kw_only=True):
     """The verdict of each peak's schedule."""
     overrides: Any = None
     """The state of each override."""
-    history: Any = None
+    history: Annotated[Any, CapacityHistory] = None
     """The last periods of the active capacity, and monthly totals."""

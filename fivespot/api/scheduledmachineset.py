@@ -18,7 +18,6 @@ from fivespot.api.types import (
     ApiModel,
     Conditions,
     Labels,
-    Timestamp,
 )
 from fivespot.runtime.crd import Cel, Column, CrdVersion, crd, list_map, preserve_unknown_fields
 
@@ -136,30 +135,7 @@ class ScheduledMachineSetSpec(ApiModel):
     by itself."""
 
 
-class HostTotals(ApiModel):
-    """Monthly totals of one or more ScheduledMachines."""
-
-    since: Timestamp | None = None
-    """Time from which they count."""
-    months: str | None = None
-    """Up to 13 months, in the format of a ScheduledMachine's status.history.months, followed by the
-    numbers of status.history.detail.months, the seconds that were enough for a start and for a teardown, and the
-    numbers of pending starts, missed starts, interrupted stays, and returns that were not seen, not confirmed, and
-    unreachable."""
-    name: str | None = None
-    """Name of the ScheduledMachine, if they are of one."""
-
-
-class FormerHosts(ApiModel):
-    """The hours and lateness of ScheduledMachines that were deleted."""
-
-    total: HostTotals | None = None
-    """The sum of those that are gone."""
-    leaving: dict[str, HostTotals] | None = None
-    """Those that are not in the sum yet, by uid. An entry counts once no ScheduledMachine has its uid."""
-
-
-StatusModel = Annotated[object, SchemaOf(ScheduledMachineSetStatus, conditions=Conditions, former_hosts=FormerHosts)]
+StatusModel = Annotated[object, SchemaOf(ScheduledMachineSetStatus, conditions=Conditions)]
 
 
 class ScheduledMachineSet(ApiModel):

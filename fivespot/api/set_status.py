@@ -2,10 +2,16 @@
 
 from __future__ import annotations
 
-from typing import Annotated, Any
+from collections.abc import Mapping
+from datetime import datetime
+from typing import Annotated, Any, Final
+
+from msgspec import Meta, Struct
 
 from fivespot.api.parts import REQUIRED, Part, Text
 from fivespot.api.status import KindStatus, StatedCondition
+
+_MONTH: Final = r"[0-9]{4}-[0-9]{2}(?: [0-9]{1,18})+\n"
 
 
 class HostNote(Part, frozen=True, omit_defaults=False):
@@ -17,6 +23,29 @@ class HostNote(Part, frozen=True, omit_defaults=False):
     """The cause, in one word."""
     message: Text = ""
     """Details for people."""
+
+
+class HostTotals(Struct, frozen=True, omit_defaults=True):
+    """Monthly totals of one or more ScheduledMachines."""
+
+    since: Annotated[datetime, Meta(tz=True)]
+    """Time from which they count."""
+    months: Annotated[str, Meta(pattern=rf"\A(?:{_MONTH})*\Z")]
+    """Up to 13 months, in the format of a ScheduledMachine's status.history.months, followed by the
+    numbers of status.history.detail.months, the seconds that were enough for a start and for a teardown, and the
+    numbers of pending starts, missed starts, interrupted stays, and returns that were not seen, not confirmed, and
+    unreachable."""
+    name: str = ""
+    """Name of the ScheduledMachine, if they are of one."""
+
+
+class FormerHostsStatus(Struct, frozen=True, omit_defaults=True):
+    """The hours and lateness of ScheduledMachines that were deleted."""
+
+    total: HostTotals | None = None
+    """The sum of those that are gone."""
+    leaving: Mapping[str, HostTotals] = {}
+    """Those that are not in the sum yet, by uid. An entry counts once no ScheduledMachine has its uid."""
 
 
 class ScheduledMachineSetStatus(KindStatus, frozen=True, kw_only=True):
@@ -54,5 +83,5 @@ class ScheduledMachineSetStatus(KindStatus, frozen=True, kw_only=True):
     """ScheduledMachines of hosts that are no longer on the list."""
     trouble: tuple[HostNote, ...] = ()
     """Hosts that need attention, the most urgent first; at most 20."""
-    former_hosts: Any = None
+    former_hosts: Annotated[Any, FormerHostsStatus] = None
     """The hours and lateness of ScheduledMachines that were deleted."""

@@ -15,13 +15,13 @@ from bisect import insort
 from collections.abc import Iterator
 from contextlib import suppress
 from datetime import UTC, datetime, timedelta
-from typing import Annotated, Final, TypeVar
+from typing import Final, TypeVar
 
 import msgspec
 
-from .outcomes import MARKS, SILENT, Ending, Lent, Mark, Return, Start, Stay, Totals
+from fivespot.api.history import DETAIL_BYTES, ENDINGS_BYTES, MARKS_BYTES, MONTHS, HistoryDetail
 
-MONTHS: Final = 13
+from .outcomes import MARKS, SILENT, Ending, Lent, Mark, Return, Start, Stay, Totals
 
 _SECOND: Final = timedelta(seconds=1)
 _WEST: Final = timedelta(hours=12)
@@ -29,15 +29,7 @@ _EAST: Final = timedelta(hours=14)
 """A month begins at most so much later, and earlier, in another zone than in UTC."""
 _RETENTION: Final = timedelta(days=31 * MONTHS)
 _LAST_YEAR: Final = 9000
-_PERIODS_BYTES: Final = 1400
-_MARKS_BYTES: Final = 700
-_ENDINGS_BYTES: Final = 640
 _LARGEST: Final = 999_999_999
-_MONTH: Final = r"[0-9]{4}-(?:0[1-9]|1[0-2])(?: [0-9]{1,9}){3}\n"
-_PERIOD: Final = r"[0-9]{1,12}(?: -| [0-9]{1,12}){3}(?: s)?(?: h[0-9]{0,12})?\n"
-_ENDING: Final = r"[0-9]{1,12}(?: -| [0-9]{1,12}){4}(?: r)?\n"
-_PERIOD_MARKS: Final = r"[0-9]{1,12} (?:-|[0-9]{1,12}) [a-z]{1,3}\n"
-_MONTH_MARKS: Final = r"[0-9]{4}-(?:0[1-9]|1[0-2])(?: [a-z][0-9]{1,9}){1,26}\n"
 
 START_SECONDS: Final = Mark("s", "enough_for_start")
 TEARDOWN_SECONDS: Final = Mark("t", "enough_for_teardown")
@@ -46,18 +38,8 @@ _TOTAL_OF_LETTER: Final = dict([*MARKS.values(), SILENT, START_SECONDS, TEARDOWN
 _Part = TypeVar("_Part", Start, Stay, Return)
 
 
-class Detail(msgspec.Struct, omit_defaults=True, rename="camel"):
-    """A stored record; ``fivespot.api.history`` describes its lines.
-
-    :param since: from when ``periods`` has all periods that had a fault or were near a month boundary.
-    """
-
-    since: Annotated[datetime, msgspec.Meta(tz=True)]
-    periods: Annotated[str, msgspec.Meta(pattern=rf"\A(?:{_PERIOD})*\Z", max_length=_PERIODS_BYTES)] = ""
-    months: Annotated[str, msgspec.Meta(pattern=rf"\A(?:{_MONTH}){{0,{MONTHS}}}\Z")] = ""
-    period_marks: Annotated[str, msgspec.Meta(pattern=rf"\A(?:{_PERIOD_MARKS})*\Z", max_length=_MARKS_BYTES)] = ""
-    month_marks: Annotated[str, msgspec.Meta(pattern=rf"\A(?:{_MONTH_MARKS}){{0,{MONTHS}}}\Z")] = ""
-    endings: Annotated[str, msgspec.Meta(pattern=rf"\A(?:{_ENDING})*\Z", max_length=_ENDINGS_BYTES)] = ""
+class Detail(HistoryDetail):
+    """A stored record. From ``since`` on, ``periods`` has each period with a fault or near a month boundary."""
 
     def kept(self) -> list[Lent]:
         """Parse the stored periods, oldest first."""
@@ -85,7 +67,7 @@ class Detail(msgspec.Struct, omit_defaults=True, rename="camel"):
         key = _stored_key(lent)
         times = (offset(instant, lent.wanted) for instant in (ending.ready_until, ending.deadline, ending.back))
         self.endings = _with_period(self.endings, key, f"{key} {' '.join(times)}{' r' * ending.receipt}\n")
-        while len(self.endings) > _ENDINGS_BYTES:
+        while len(self.endings) > ENDINGS_BYTES:
             self.endings = self.endings.partition("\n")[2]
 
     def lateness(self) -> dict[str, tuple[int, ...]]:
@@ -140,7 +122,7 @@ class Detail(msgspec.Struct, omit_defaults=True, rename="camel"):
         self.period_marks = _with_period(self.period_marks, key, _marks_line(lent))
         for line in self.periods.splitlines():
             words = line.split()
-            fits = len(self.periods) <= _PERIODS_BYTES and len(self.period_marks) <= _MARKS_BYTES
+            fits = len(self.periods) <= DETAIL_BYTES and len(self.period_marks) <= MARKS_BYTES
             with suppress(ValueError, OverflowError):
                 end = _read_period(words, "").end
                 if fits and now - end <= _RETENTION:

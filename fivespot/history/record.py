@@ -11,12 +11,13 @@ from __future__ import annotations
 
 from contextlib import suppress
 from datetime import UTC, datetime, timedelta
-from typing import Annotated, Any, Final, TypeAlias
+from typing import Final
 
 import msgspec
 
+from fivespot.api.history import MONTHS, PERIODS, PERIODS_BYTES, CurrentPeriod, StatusHistory
+
 from .detail import (
-    MONTHS,
     month_of,
     offset,
     read_detail,
@@ -28,57 +29,18 @@ from .detail import (
 from .outcomes import Lent, Return, Start, Stay, Totals
 from .windows import read_windows
 
-PERIODS: Final = 14
-_PERIODS_BYTES: Final = 720
-"""What is left of 2 kB when ``months`` and the instants are at its longest."""
 _EPOCH: Final = datetime(1970, 1, 1, tzinfo=UTC)
 _SECOND: Final = timedelta(seconds=1)
 _LARGEST: Final = (9_999_999, 999_999, 999_999, 999_999, 999_999, 9_999_999, 9_999_999)
-_MONTH: Final = r"[0-9]{4}-(?:0[1-9]|1[0-2]) [0-9]{1,7}(?: [0-9]{1,6}){4}(?: [0-9]{1,7}){2}\n"
-_PERIOD: Final = r"[0-9T:-]{19}Z(?: -| [0-9]{1,12}){3}(?: late-start)?(?: late-handback)?\n"
-
-_Instant: TypeAlias = Annotated[datetime, msgspec.Meta(tz=True)]
 
 
-class Period(msgspec.Struct, gc=False, omit_defaults=True, rename="camel"):
-    """The timestamps and flags of one lending.
+class Period(CurrentPeriod):
+    """The timestamps and flags of one lending, the current or a past one.
 
-    :param wanted: when the period began, normally because the desired state became "lent".
-    :param unwanted: when the desired state ceased to be "lent".
-    :param ready: when the machine or capacity first became ready.
     :param gone: when the removal finished. None in a past period whose machine stayed into the next one.
-    :param ready_since: the beginning of the time ready that no total includes yet.
-    :param teardown: since when its removal has not been waiting for workloads.
-    :param ready_until: when it last ceased to be ready.
-    :param due: the instant that its hand-back has missed.
-    :param inherits_removal: all that exists is being removed for the period before, which has counted that hand-back.
-    :param leftover: it began with something that existed and was not wanted, so it is no activation.
-    :param interrupted: it was ready, and then lost its node or its replicas while it was wanted.
-    :param stalled: its removal has been stalled at some time.
-    :param ready_seconds: the time ready before ``ready_since``.
-    :param brief: its window has ended, and it was ready for under a tenth of it.
-    :param deadline: by when its hand-back has to end, once that has begun.
-    :param withheld: the owner kept the server from joining when it was last wanted.
     """
 
-    wanted: _Instant
-    ready: _Instant | None = None
-    unwanted: _Instant | None = None
-    gone: _Instant | None = None
-    late_start: bool = False
-    late_handback: bool = False
-    ready_since: _Instant | None = None
-    teardown: _Instant | None = None
-    ready_until: _Instant | None = None
-    due: _Instant | None = None
-    inherits_removal: bool = False
-    leftover: bool = False
-    interrupted: bool = False
-    stalled: bool = False
-    ready_seconds: Annotated[int, msgspec.Meta(ge=0, le=2**31)] = 0
-    brief: bool = False
-    deadline: _Instant | None = None
-    withheld: bool = False
+    gone: datetime | None = None
 
     def time_ready(self, now: datetime) -> timedelta:
         """Return for how long it has been ready in all."""
@@ -149,21 +111,10 @@ class Period(msgspec.Struct, gc=False, omit_defaults=True, rename="camel"):
         return self.ready is not None or self.unwanted != self.gone
 
 
-class History(msgspec.Struct, gc=False, omit_defaults=True):
-    """A stored history.
+class History(StatusHistory):
+    """A stored history. Nothing is recorded before ``updated``, whatever a clock says."""
 
-    :param since: from when the totals count.
-    :param updated: the latest instant in it. Nothing is recorded before that, whatever a clock says.
-    :param detail: as stored, so that damage to it affects nothing else. The same goes for ``windows``.
-    """
-
-    since: _Instant
-    updated: _Instant
     current: Period | None = None
-    periods: Annotated[str, msgspec.Meta(pattern=rf"\A(?:{_PERIOD}){{0,{PERIODS}}}\Z", max_length=_PERIODS_BYTES)] = ""
-    months: Annotated[str, msgspec.Meta(pattern=rf"\A(?:{_MONTH}){{0,{MONTHS}}}\Z")] = ""
-    detail: Any = None
-    windows: Any = None
 
     def past(self) -> list[Period]:
         """Return the periods that have ended, oldest first."""
@@ -173,7 +124,9 @@ class History(msgspec.Struct, gc=False, omit_defaults=True):
             with suppress(ValueError, OverflowError):
                 wanted = datetime.fromisoformat(first)
                 ready, unwanted, gone = (read_offset(word, wanted) for word in rest[:3])
-                periods.append(Period(wanted, ready, unwanted, gone, "late-start" in rest, "late-handback" in rest))
+                periods.append(
+                    Period(wanted, ready, unwanted, "late-start" in rest, "late-handback" in rest, gone=gone)
+                )
         return periods
 
     def all_periods(self) -> list[Period]:
@@ -219,7 +172,7 @@ class History(msgspec.Struct, gc=False, omit_defaults=True):
         if period.late_handback:
             columns.append("late-handback")
         self.periods += " ".join(columns) + "\n"
-        while len(self.periods) > _PERIODS_BYTES or self.periods.count("\n") > PERIODS:
+        while len(self.periods) > PERIODS_BYTES or self.periods.count("\n") > PERIODS:
             self.periods = self.periods.partition("\n")[2]
 
     def counted(self, month: str) -> Totals:

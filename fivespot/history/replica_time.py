@@ -6,17 +6,15 @@ As in the rest of the history, a change is counted by the write that records it,
 from __future__ import annotations
 
 from datetime import UTC, datetime, timedelta
-from typing import Annotated, Any, Final, NamedTuple, TypeAlias
+from typing import Any, Final, NamedTuple
 
 import msgspec
 
-from .detail import MONTHS, seconds_by_month
+from fivespot.api.history import MONTHS, ReplicaHistory
+
+from .detail import seconds_by_month
 
 _LARGEST: Final = 10**15 - 1
-_MONTH: Final = r"[0-9]{4}-(?:0[1-9]|1[0-2]) [0-9]{1,15}\n"
-
-
-_Months: TypeAlias = Annotated[str, msgspec.Meta(pattern=rf"\A(?:{_MONTH}){{0,{MONTHS}}}\Z")]
 
 
 class Replicas(NamedTuple):
@@ -26,18 +24,8 @@ class Replicas(NamedTuple):
     saving: int = 0
 
 
-class ReplicaTime(msgspec.Struct, frozen=True, omit_defaults=True):
-    """A stored record.
-
-    :param ready: the replicas that have been ready from ``since`` on, which ``months`` does not include yet.
-    :param saving: the same for the replicas that are saved, and ``saved``. Releases up to 0.11 stored neither.
-    """
-
-    since: Annotated[datetime, msgspec.Meta(tz=True)]
-    ready: Annotated[int, msgspec.Meta(ge=0)] = 0
-    months: _Months = ""
-    saving: Annotated[int, msgspec.Meta(ge=0)] = 0
-    saved: _Months = ""
+class ReplicaTime(ReplicaHistory, frozen=True):
+    """A stored record. Releases up to 0.11 stored neither ``saving`` nor ``saved``."""
 
     @property
     def replicas(self) -> Replicas:

@@ -19,14 +19,15 @@ Monday 22:00    A manager starts. It stores 75 hours without a manager, and coun
 from __future__ import annotations
 
 from datetime import UTC, datetime, timedelta
-from typing import Annotated, Final, NamedTuple, TypeAlias
+from typing import Final, NamedTuple
 
 import msgspec
 
+from fivespot.api.history import RECENT_BYTES, SPANS_BYTES, HistoryWindows
 from fivespot.contract import Resolution, Resolved
 from fivespot.runtime.objects import parse_rfc3339
 
-from .detail import MONTHS, is_near_month_boundary, seconds_by_month, with_month, words_of_month
+from .detail import is_near_month_boundary, seconds_by_month, with_month, words_of_month
 from .outcomes import Totals
 
 MANAGER_TIMEOUT: Final = timedelta(minutes=10)
@@ -35,13 +36,7 @@ MANAGER_TIMEOUT: Final = timedelta(minutes=10)
 _SECOND: Final = timedelta(seconds=1)
 _YEARS: Final = range(1970, 9000)
 """Other years leave no room for arithmetic."""
-_SPANS_BYTES: Final = 900
-_RECENT_BYTES: Final = 240
 _LARGEST: Final = 9_999_999
-_MONTH: Final = r"[0-9]{4}-(?:0[1-9]|1[0-2])(?: [0-9]{1,7}){2}\n"
-_SPAN: Final = r"[0-9]{1,11} [0-9]{1,11}(?: u)?\n"
-
-_Instant: TypeAlias = Annotated[datetime, msgspec.Meta(tz=True)]
 
 
 class Span(NamedTuple):
@@ -59,16 +54,8 @@ class Span(NamedTuple):
         return Totals(unmanaged_seconds=seconds) if self.unmanaged else Totals(offered_seconds=seconds)
 
 
-class Windows(msgspec.Struct, gc=False, omit_defaults=True, rename="camel"):
-    """A stored record; ``fivespot.api.history`` describes its fields."""
-
-    since: _Instant
-    offered_since: _Instant | None = None
-    next_change: _Instant | None = None
-    months: Annotated[str, msgspec.Meta(pattern=rf"\A(?:{_MONTH}){{0,{MONTHS}}}\Z")] = ""
-    spans: Annotated[str, msgspec.Meta(pattern=rf"\A(?:{_SPAN})*\Z", max_length=_SPANS_BYTES)] = ""
-    spans_since: _Instant | None = None
-    recent: Annotated[str, msgspec.Meta(pattern=rf"\A(?:{_SPAN})*\Z", max_length=_RECENT_BYTES)] = ""
+class Windows(HistoryWindows):
+    """A stored record."""
 
     def __post_init__(self) -> None:
         for instant in (self.since, self.offered_since, self.next_change, self.spans_since):
@@ -141,11 +128,11 @@ class Windows(msgspec.Struct, gc=False, omit_defaults=True, rename="camel"):
         line = f"{span.start.timestamp():.0f} {(span.end - span.start) // _SECOND}{' u' * span.unmanaged}\n"
         if not span.unmanaged:
             self.recent += line
-        while len(self.recent) > _RECENT_BYTES:
+        while len(self.recent) > RECENT_BYTES:
             self.recent = self.recent.partition("\n")[2]
         if span.unmanaged or is_near_month_boundary(span.start, span.end):
             self.spans += line
-        while len(self.spans) > _SPANS_BYTES:
+        while len(self.spans) > SPANS_BYTES:
             oldest, _, self.spans = self.spans.partition("\n")
             self.spans_since = _read_span(oldest).end
 

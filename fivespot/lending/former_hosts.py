@@ -10,37 +10,29 @@ from __future__ import annotations
 from collections.abc import Container, Iterable, Mapping
 from contextlib import suppress
 from datetime import UTC, datetime
-from typing import Annotated, Final
+from typing import Final
 
 import msgspec
 
-from fivespot.api.set_status import ScheduledMachineSetStatus
-from fivespot.history.detail import MONTHS
+from fivespot.api.history import MONTHS
+from fivespot.api.set_status import FormerHostsStatus, HostTotals, ScheduledMachineSetStatus
 from fivespot.history.outcomes import Totals
 from fivespot.history.record import read_history
 from fivespot.runtime.objects import Object
 
 _ENTRIES: Final = 400
 """The most entries that are stored at once; the status shares the size limit of an object with the list of hosts."""
-_MONTH: Final = r"[0-9]{4}-[0-9]{2}(?: [0-9]{1,18})+\n"
 
 
-class MonthlyTotals(msgspec.Struct, frozen=True, omit_defaults=True):
-    """Monthly totals, in the lines of ``status.history.months`` but without its limits on the numbers.
-
-    :param name: of the member, in an entry.
-    """
-
-    since: Annotated[datetime, msgspec.Meta(tz=True)]
-    months: Annotated[str, msgspec.Meta(pattern=rf"\A(?:{_MONTH})*\Z")]
-    name: str = ""
+class MonthlyTotals(HostTotals, frozen=True):
+    """Monthly totals, in the lines of ``status.history.months`` but without its limits on the numbers."""
 
     def totals(self, _now: datetime | None = None) -> dict[str, Totals]:
         """Return the totals by month, as a history does."""
         return {line[:7]: _read_month(line) for line in self.months.splitlines()}
 
 
-class FormerHosts(msgspec.Struct, frozen=True, omit_defaults=True):
+class FormerHosts(FormerHostsStatus, frozen=True):
     """``status.formerHosts``.
 
     :param total: of the members that are known to be gone.

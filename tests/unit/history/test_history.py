@@ -10,9 +10,10 @@ from functools import reduce
 
 import pytest
 
-from fivespot.history.detail import MONTHS, read_detail
+from fivespot.api.history import MONTHS, PERIODS
+from fivespot.history.detail import read_detail
 from fivespot.history.outcomes import Return, Start, Stay, Totals
-from fivespot.history.record import PERIODS, Period, read_history
+from fivespot.history.record import Period, read_history
 from fivespot.history.update import Facts, added, advance
 
 START = datetime(2027, 1, 31, 22, tzinfo=UTC)
@@ -65,7 +66,7 @@ def test_a_night_is_one_period_whose_hours_are_divided_between_the_months() -> N
         },
         "windows": {"since": "2027-01-31T21:00:00Z"},
     }
-    assert read_history(stored).past() == [Period(at(0), at(4), at(540), at(549))]
+    assert read_history(stored).past() == [Period(at(0), at(4), at(540), gone=at(549))]
 
 
 @pytest.mark.contract("B14.2")
@@ -84,7 +85,7 @@ def test_a_cancelled_grace_and_a_lost_node_stay_in_their_period() -> None:
 def test_a_machine_that_is_wanted_again_while_it_leaves_begins_a_period_when_it_is_replaced() -> None:
     stored = lived(*NIGHT, facts(549, "leaving", wanted=True), facts(550, "starting", renewed=True))
     history = read_history(stored)
-    assert (history.past(), history.current) == ([Period(at(0), at(4), at(540), at(550))], Period(at(550)))
+    assert (history.past(), history.current) == ([Period(at(0), at(4), at(540), gone=at(550))], Period(at(550)))
 
 
 def test_a_start_that_waits_for_a_hand_back_is_late_once() -> None:

@@ -5,7 +5,7 @@ from itertools import product
 
 import pytest
 
-from fivespot.history.detail import MONTHS
+from fivespot.api.history import MONTHS
 from fivespot.lending.former_hosts import FormerHosts, MonthlyTotals, read_former_hosts
 from fivespot.lending.status import SetStatus
 
