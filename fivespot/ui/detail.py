@@ -162,7 +162,7 @@ def _tree(s: Snapshot) -> dict[str, Any]:
         if machine.node:
             nodes.append(_node("Node", machine.node, "Ready" if machine.ready else "Not ready"))
         nodes = [_node("Machine", machine.head.name, machine.phase, *nodes)]
-    return _node(names.KIND, s.head.name, s.stored.phase, *nodes)
+    return _node(names.KIND, s.head.name, s.stored.written.phase, *nodes)
 
 
 def _node(kind: str, name: str, state: str, *children: dict[str, Any]) -> dict[str, Any]:

@@ -232,8 +232,8 @@ class MachineReconciler:
             raise
         except FivespotError as error:
             return await self._without_finalizer(run, error)
-        run.record.nothing_left |= not snapshot.stored.phase
-        return replace(run, obj=obj, fresh=not snapshot.stored.phase)
+        run.record.nothing_left |= not snapshot.stored.written.phase
+        return replace(run, obj=obj, fresh=not snapshot.stored.written.phase)
 
     async def _without_finalizer(self, run: Run, error: Exception) -> Run:
         """Delete an unwanted Machine although the finalizer cannot be added: only creations need the finalizer."""

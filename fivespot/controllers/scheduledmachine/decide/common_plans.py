@@ -30,7 +30,7 @@ def waiting(snapshot: Snapshot, verdict: EffectiveVerdict, want: Want, why: str)
         "",
         quiet=True,
         machine=snapshot.machine,
-        shutdown_requested=snapshot.stored.shutdown_requested,
+        shutdown_requested=snapshot.stored.latest.shutdown_requested_time,
         replaced=snapshot.stored.replaced,
         recheck=True,
         why_waiting=why,
@@ -82,7 +82,7 @@ def error(
         machine=snapshot.machine,
         bootstrap=child_in(snapshot, ChildRole.BOOTSTRAP),
         infrastructure=child_in(snapshot, ChildRole.INFRASTRUCTURE),
-        shutdown_requested=snapshot.stored.shutdown_requested if unfinished else None,
+        shutdown_requested=snapshot.stored.latest.shutdown_requested_time if unfinished else None,
         replaced=snapshot.stored.replaced,
         wake=snapshot.now + timedelta(seconds=seconds),
     )
@@ -121,7 +121,7 @@ def undecided(
     snapshot: Snapshot, verdict: EffectiveVerdict, want: Want, message: str, *, stalled: bool = False
 ) -> Plan:
     """Report that nothing can be concluded about the machine; status keeps its last known state."""
-    before = {phase.value: phase for phase in Phase}.get(snapshot.stored.phase)
+    before = {phase.value: phase for phase in Phase}.get(snapshot.stored.written.phase)
     if stalled:
         phase = Phase.ERROR
     elif want.down:
@@ -138,7 +138,7 @@ def undecided(
         machine=snapshot.machine,
         bootstrap=child_in(snapshot, ChildRole.BOOTSTRAP),
         infrastructure=child_in(snapshot, ChildRole.INFRASTRUCTURE),
-        shutdown_requested=snapshot.stored.shutdown_requested,
+        shutdown_requested=snapshot.stored.latest.shutdown_requested_time,
         replaced=snapshot.stored.replaced,
         recheck=True,
         undecided=True,
@@ -183,4 +183,4 @@ def is_our_status(stored: StoredStatus) -> bool:
     """
     if stored.written.reason == Reason.RECONCILE_FAILED:
         return False
-    return stored.phase not in ("", Phase.ERROR) and bool(stored.written.schedule_kind)
+    return stored.written.phase not in ("", Phase.ERROR) and bool(stored.written.schedule_kind)

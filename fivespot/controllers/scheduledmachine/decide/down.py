@@ -100,7 +100,7 @@ def _orphan_machine(snapshot: Snapshot, verdict: EffectiveVerdict, want: Want) -
 
 def _schedule_blocks_shutdown(snapshot: Snapshot, verdict: EffectiveVerdict, want: Want) -> bool:
     """A15: a shutdown that has begun goes on, but an unreadable schedule begins none."""
-    return want is Want.INACTIVE and not verdict.may_begin and snapshot.stored.shutdown_requested is None
+    return want is Want.INACTIVE and not verdict.may_begin and snapshot.stored.latest.shutdown_requested_time is None
 
 
 def _grace(snapshot: Snapshot, verdict: EffectiveVerdict, want: Want, machine: MachineView) -> Plan:
@@ -169,7 +169,8 @@ def reference_changed(snapshot: Snapshot) -> datetime | None:
         return None
     if last.reference != snapshot.spec.schedule:
         return whole_second(snapshot.now)
-    changed = snapshot.stored.reference_changed
+    shown = snapshot.stored.latest.spot_schedule
+    changed = shown.reference_changed_time if shown else None
     return changed if changed is None or changed <= snapshot.now + timedelta(seconds=1) else whole_second(snapshot.now)
 
 
@@ -370,7 +371,7 @@ def _shutdown_plan(snapshot: Snapshot, verdict: EffectiveVerdict, want: Want, ma
         machine=machine,
         bootstrap=child_in(snapshot, ChildRole.BOOTSTRAP),
         infrastructure=child_in(snapshot, ChildRole.INFRASTRUCTURE),
-        shutdown_requested=snapshot.stored.shutdown_requested,
+        shutdown_requested=snapshot.stored.latest.shutdown_requested_time,
         replaced=snapshot.stored.replaced,
     )
 

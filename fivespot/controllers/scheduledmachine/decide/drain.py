@@ -80,7 +80,7 @@ def edited_drain_patch(snapshot: Snapshot, machine: MachineView) -> tuple[PatchM
         return drain_patch(snapshot, Want.ACTIVE, machine, drain_end(snapshot, machine))
     current = _last_set_drain_seconds(snapshot, machine)
     unedited = machine.head.annotations.get(names.ANNOTATION_TEMPLATE_HASH) == snapshot.spec.template_hash
-    own_shutdown = machine.deleting and snapshot.stored.shutdown_requested is not None
+    own_shutdown = machine.deleting and snapshot.stored.latest.shutdown_requested_time is not None
     if own_shutdown and unedited and current is not None and current < snapshot.spec.drain_seconds:
         # A deadline or an emergency shortened this drain before the machine was wanted again. Giving the time back
         # would only delay the next Machine.

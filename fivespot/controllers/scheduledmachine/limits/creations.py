@@ -35,7 +35,7 @@ def await_restore(record: Record, snapshot: Snapshot) -> CreationDelay | None:
         age = (snapshot.now - (read_instant(snapshot.head.creation_timestamp) or snapshot.now)).total_seconds()
         # The server cuts the time of creation down to a whole second.
         arrived = age <= snapshot.leading_for + 1 and snapshot.head.generation == 1
-        copied = arrived and names.FINALIZER in snapshot.head.finalizers and not snapshot.stored.phase
+        copied = arrived and names.FINALIZER in snapshot.head.finalizers and not snapshot.stored.written.phase
         record.restored_until = snapshot.monotonic + snapshot.timings.restore_wait if copied else 0.0
     if snapshot.machine is not None:
         record.restored_until = 0.0
@@ -64,7 +64,7 @@ def confirm_attempt(record: Record, machine_uid: str) -> None:
 def next_attempt(record: Record, snapshot: Snapshot) -> CreationDelay | None:
     """Return the delay of the next attempt, if any. Call it for every snapshot, so that no status is missed."""
     last = record.attempt
-    if last is None or (last.machine_uid and snapshot.stored.machine_uid == last.machine_uid):
+    if last is None or (last.machine_uid and snapshot.stored.latest.machine_uid == last.machine_uid):
         record.attempt = None
         return None
     if last.machine_uid:

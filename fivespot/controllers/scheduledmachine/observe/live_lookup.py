@@ -121,7 +121,7 @@ class LiveLookup:
     async def _machine_gone(self, snapshot: Snapshot, machines: Resource | None) -> Answers | Unanswered:
         key = Key(snapshot.head.namespace, snapshot.head.name)
         uids = snapshot.unseen_machines(
-            [snapshot.stored.machine_uid, *(child.machine_uid for child in snapshot.owned_children)]
+            [snapshot.stored.latest.machine_uid, *(child.machine_uid for child in snapshot.owned_children)]
         )
         if machines is None:
             return Unanswered("Machines are not served")

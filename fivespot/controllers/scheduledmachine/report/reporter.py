@@ -92,7 +92,7 @@ class Reporter:
         error = run.error if ending in (Ending.CONFLICT, Ending.FAILED) else None
         plan = plan_to_report(run, lasting, self._timings)
         stored = run.snapshot.stored if run.snapshot is not None else stored_status_of(run.obj)
-        result = Result(phase=stored.phase or "Pending")
+        result = Result(phase=stored.written.phase or "Pending")
         try:
             if plan is not None:
                 result = Result(await self._report(run, plan), plan.phase.value)
@@ -141,7 +141,7 @@ class Reporter:
         """Report a plan in at most one status write; return the seconds until the next run, if any."""
         snapshot, record = run.decided[0], run.record
         if _cancels_shutdown(snapshot, plan) and not self._settings.dry_run:
-            record.cancelled = (snapshot.stored.machine_uid, self._clock.monotonic())
+            record.cancelled = (snapshot.stored.latest.machine_uid, self._clock.monotonic())
         self.metrics.evaluated(record, snapshot, plan)
         self._note(run.obj.key, plan)
         if plan.overdue:
@@ -210,10 +210,10 @@ class Reporter:
                 *(each for each in status_events(snapshot, plan, new) if not each.once),
             ],
         )
-        if plan.phase != snapshot.stored.phase:
+        if plan.phase != snapshot.stored.written.phase:
             _log.info(
                 "phase changed",
-                before=snapshot.stored.phase or None,
+                before=snapshot.stored.written.phase or None,
                 after=plan.phase.value,
                 reason=plan.reason,
                 why=plan.message,
@@ -301,9 +301,11 @@ def _node_has_failed(record: Record, plan: Plan) -> bool:
 
 def _cancels_shutdown(snapshot: Snapshot, plan: Plan) -> bool:
     machine = plan.machine
-    stays = machine is not None and machine.head.uid == snapshot.stored.machine_uid and not machine.deleting
+    stays = machine is not None and machine.head.uid == snapshot.stored.latest.machine_uid and not machine.deleting
     cancelled = (
-        snapshot.stored.shutdown_requested is not None and plan.shutdown_requested is None and not plan.want.down
+        snapshot.stored.latest.shutdown_requested_time is not None
+        and plan.shutdown_requested is None
+        and not plan.want.down
     )
     return stays and cancelled and not plan.quiet
 

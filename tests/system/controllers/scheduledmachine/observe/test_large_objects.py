@@ -220,7 +220,7 @@ def test_status_and_checksum_of_a_large_object_are_read_without_its_spec() -> No
     first, second = (
         Object(stored(spec=msgspec.Raw(broken * 6000)), decode_head(stored(spec={}))) for broken in (b"?", b"!")
     )
-    assert sources.phase_of(first) == stored_status_of(first).phase == "Active"
+    assert sources.phase_of(first) == stored_status_of(first).written.phase == "Active"
     assert spec_checksum(first) != spec_checksum(second)
 
 

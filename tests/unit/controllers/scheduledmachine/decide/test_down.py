@@ -392,7 +392,7 @@ def test_an_error_that_was_reported_before_the_search_does_not_stand_in_for_it()
 
 def test_a_refused_deletion_of_a_machine_without_children_does_not_restart_grace() -> None:
     plan = decide(down(machine=ready_machine(), children=(), stored=OVER, refusal=refusal()))
-    assert (plan.phase, plan.shutdown_requested) == (Phase.ERROR, OVER.shutdown_requested)
+    assert (plan.phase, plan.shutdown_requested) == (Phase.ERROR, OVER.latest.shutdown_requested_time)
 
 
 def test_a_disowned_machine_does_not_stall_the_deletion_of_its_scheduled_machine() -> None:
@@ -421,7 +421,9 @@ def test_status_promises_no_drain_when_its_timeout_is_zero() -> None:
 
 def test_a_start_one_second_ahead_does_not_restart_grace() -> None:
     begun = stored_status(shutdownRequestedTime=at(seconds=-1))
-    assert decide(down(machine=ready_machine(), stored=begun)).shutdown_requested == begun.shutdown_requested
+    assert (
+        decide(down(machine=ready_machine(), stored=begun)).shutdown_requested == begun.latest.shutdown_requested_time
+    )
 
 
 @pytest.mark.contract("B15.2")

@@ -213,7 +213,7 @@ def test_no_machine_is_deleted_by_its_schedule_while_the_schedules_are_listed_ag
     assert deletes(replace(s, deletion_wait=0.0))
     plan = decide(replace(s, schedule_relisting=True))
     assert (plan.steps, plan.quiet, plan.wake) == ((), True, NOW + timedelta(seconds=1))
-    assert plan.shutdown_requested == s.stored.shutdown_requested
+    assert plan.shutdown_requested == s.stored.latest.shutdown_requested_time
     assert "listed" in plan.why_waiting
 
 

@@ -119,4 +119,4 @@ def test_an_unwritten_status_gives_its_times_and_not_its_phase():
     record = Record()
     record.status.unwritten = {"shutdownRequestedTime": at(), "conditions": entries(("Scheduled", "False", "Closed"))}
     found = status_to_decide_by(obj(status={"phase": "Active"}), record)
-    assert (found.phase, found.shutdown_requested, found.last_want) == ("Active", NOW, "Closed")
+    assert (found.written.phase, found.latest.shutdown_requested_time, found.last_want) == ("Active", NOW, "Closed")
