@@ -20,9 +20,10 @@ reset_node() {
         return
     fi
     print_kubelet_entries | without_owners | remove_entries "$RESET_LIMIT" && remove_pods || return
-    put_back_owners_files
-    print_join_entries | without_owners | remove_entries "$RESET_LIMIT" || return
+    # That mount may have hidden entries, so all are looked for again.
     unmount_root_dir
+    put_back_owners_files
+    print_all_entries | without_owners | remove_entries "$RESET_LIMIT" || return
     if ! is_kubeadm && has_systemd; then systemctl daemon-reload; fi
     has_join_files || { forget resetting && rm -rf "$OWNERS_DIR"; }
 }
