@@ -82,8 +82,8 @@ ON_DISK = {
     "users": "for name in etcd kube-apiserver; do echo $name:x:998:998::/:/bin/false; done >>/etc/passwd",
 }
 UNTIL_BOOT = {
-    "RAM disk": f"mkdir -p {RAM_DISK}; mount -n -t tmpfs ram {RAM_DISK}; put {RAM_DISK}/work",
-    "mount": 'mkdir -p "$root/scratch"; mount -n -t tmpfs scratch "$root/scratch"; put "$root/scratch/work"',
+    "RAM disk": f"mkdir -p {RAM_DISK}; mount -n -t tmpfs ram {RAM_DISK}; put {RAM_DISK}/notes",
+    "mount": 'mkdir -p "$root/scratch"; mount -n -t tmpfs scratch "$root/scratch"; put "$root/scratch/notes"',
     "mounted share": 'mkdir -p "$home/results"; mount -n --bind /dev/disks/share "$home/results"',
     "file in /run": "put /run/k0s/notes.txt",
     "network namespace": ": >/run/netns/lab; unshare --net=/run/netns/lab true",

@@ -171,7 +171,7 @@ class _Lending:
         if case.distribution == K0S:
             in_the_way = f"$home/kubelet.conf {_UNITS}/k0sworker.service {_UNITS}/*.wants/k0sworker.service"
         script = [f"systemctl stop {unit}", f"rm -f /dev/rig/fault /dev/rig/reached {in_the_way}"]
-        script += joining(case, cluster("office"), "/root/office.token", "/root/office.yaml")
+        script += joining(case, cluster("office"), "/srv/office.token", "/srv/office.yaml")
         script += ["put /etc/kubernetes/pki/ca.key", "put /etc/kubernetes/manifests/etcd.yaml"]
         script += [f'put "$root/pods/{_OWNERS_POD}/etc-hosts"', f"put /var/log/pods/lab_db_{_OWNERS_POD}/main/0.log"]
         self._run("\n".join(script))

@@ -54,7 +54,7 @@ class Server:
     def journal(self) -> str:
         """Return what the services and the provider's commands have printed."""
         try:
-            return Path(f"/proc/{self._process.pid}/root/var/log/journal/all").read_text()
+            return Path("/proc", str(self._process.pid), "root", "var/log/journal/all").read_text()
         except OSError:
             return ""
 
