@@ -204,8 +204,9 @@ def draw(seed: int) -> Case:
         # And this one: after such a power cut the guard starts no kubelet, which alone could show the folder.
         if guarded and night == Night.POWER_CUT and step in ("kubelet", "certificate"):
             step = "afterwards"
-    # The kubelet then mounts its folder onto itself. That mount has to stay if the owner uses it.
-    private = random.choice(("/", "/data")) if night != Night.BUSY_VOLUME and chance(0.15) else ""
+    # The kubelet then mounts its folder onto itself. That mount has to stay if the owner or their node uses it.
+    is_used = night in (Night.BUSY_VOLUME, Night.OWNERS_NODE)
+    private = random.choice(("/", "/data")) if not is_used and chance(0.15) else ""
     if private:
         at_night = tuple(thing for thing in at_night if thing not in ("RAM disk", "mount", "mounted share"))
         # It also covers the owner's mounts in that folder. Even the kubelet then misses files, such as its key.
